@@ -32,10 +32,7 @@ def read_label_file(path: Path) -> list[str]:
         raise ValueError(
             f'{path} has more than {FILE_BYTES_MAX} bytes, too many for a list of labels'
         )
-    try:
-        text = normalize_text(decode_text(path.read_bytes()))
-    except UnicodeDecodeError:
-        raise ValueError(f'{path} is not valid UTF-8; it must have one label a line') from None
+    text = normalize_text(decode_text(path.read_bytes(), path))
     if path.suffix.lower() == '.json':
         return _json_labels(path, text)
     labels = [line.strip() for line in text.rstrip().splitlines()]

@@ -6,8 +6,6 @@ Pure functions, shared by all packages that read files typed or copied by hand.
 
 from __future__ import annotations
 
-import codecs
-
 # Meaningless zero-width characters left by web pages, chats and editors. Excludes the two joiners,
 # which affect how words and emoji are rendered.
 INVISIBLE = (
@@ -19,20 +17,27 @@ SPACES = '\u00a0\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u20
 
 _PLAIN = str.maketrans({**dict.fromkeys(SPACES, ' '), **dict.fromkeys(INVISIBLE, '')})
 
+NOT_UTF8 = 'not UTF-8 text; save the file as UTF-8'
 
-def decode_text(data: bytes) -> str:
-    """
-    Decode a file as UTF-8, or as UTF-16 as saved by some Windows editors and shells.
 
-    :raises UnicodeDecodeError: if the data is in neither encoding.
-    """
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data.decode('utf-16')
-    # Without a BOM, use the first character, which is ASCII in all files that we read.
-    first = data[:2]
-    if len(first) == 2 and first.count(0) == 1:
-        return data.decode('utf-16-be' if first[0] == 0 else 'utf-16-le')
-    return data.decode('utf-8-sig')
+class NotUtf8Error(ValueError):
+    """A user's file has another encoding, or is not text."""
+
+    def __init__(self, file: object, line: int) -> None:
+        super().__init__(f'{file}:{line}: {NOT_UTF8}')
+        self.line = line
+
+
+def decode_text(data: bytes, file: object) -> str:
+    """Decode a user's file as UTF-8, with or without a BOM; `file` names it in a NotUtf8Error."""
+    try:
+        text = data.decode('utf-8-sig')
+    except UnicodeDecodeError as error:
+        raise NotUtf8Error(file, error.object.count(b'\n', 0, error.start) + 1) from None
+    # UTF-16 without a BOM can be valid UTF-8, with a NUL beside each letter.
+    if '\0' in text:
+        raise NotUtf8Error(file, text.count('\n', 0, text.index('\0')) + 1)
+    return text
 
 
 def normalize_text(text: str) -> str:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import yaml
 
-from swarm_consensus.core.base.typed_text import decode_text, normalize_text
+from swarm_consensus.core.base.typed_text import NOT_UTF8, NotUtf8Error, decode_text, normalize_text
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.problems import Problem, SwarmFileError
 from swarm_consensus.core.settings.typing_slips import mistyped, slip, straight
@@ -108,11 +108,9 @@ def read_text(path: Path, shown: str, kind: str = 'swarm.yaml') -> str:
         message = f'larger than {FILE_BYTES_MAX} bytes; this is not a {kind}'
         raise SwarmFileError(shown, [Problem(0, message)])
     try:
-        return decode_text(data)
-    except UnicodeDecodeError as error:
-        line = data[: error.start].count(b'\n') + 1
-        message = f'byte 0x{data[error.start]:02x} is not UTF-8; save the file as UTF-8'
-        raise SwarmFileError(shown, [Problem(line, message)]) from None
+        return decode_text(data, shown)
+    except NotUtf8Error as error:
+        raise SwarmFileError(shown, [Problem(error.line, NOT_UTF8)]) from None
 
 
 def parse(text: str, shown: str, kind: str = 'swarm.yaml') -> tuple[Tree | None, list[Problem]]:

@@ -15,6 +15,7 @@ from typing import Any
 
 import yaml
 
+from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
@@ -67,24 +68,26 @@ def write_edits(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> None:
     :raises OSError: the file cannot be written; it is unchanged.
     """
     refusal = CalibrationError(
-        f'{swarm.file.name} was not changed: other entries share these settings, it is not plain '
-        'UTF-8, or it was edited meanwhile. Add the lines by hand'
+        f'{swarm.file.name} was not changed: other entries share these settings, or it was '
+        'edited meanwhile. Add the lines by hand'
     )
     try:
         # Opened for writing, so that a read-only file is refused.
         with swarm.file.open('r+b') as stream:
-            text = stream.read().decode()
+            data = stream.read()
+        text = decode_text(data, swarm.file)
+        byte_order_mark = data.removesuffix(text.encode())
         for path, values in edits.items():
             for key, value in values.items():
                 text = _with_value(text, path, key, value)
-        edited = parse_swarm(text.removeprefix('\ufeff'), swarm.file, robots=())
-    except (LookupError, UnicodeDecodeError, yaml.YAMLError, SwarmFileError) as error:
+        edited = parse_swarm(text, swarm.file, robots=())
+    except (LookupError, NotUtf8Error, yaml.YAMLError, SwarmFileError) as error:
         raise refusal from error
     if edited != _expected(swarm, target, edits):
         raise refusal
     file = swarm.file.resolve()
     with atomic_write(file, mode=stat.S_IMODE(file.stat().st_mode), shared=True) as replacement:
-        replacement.write(text.encode())
+        replacement.write(byte_order_mark + text.encode())
 
 
 def _expected(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> Swarm:

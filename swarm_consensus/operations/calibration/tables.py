@@ -1,4 +1,4 @@
-"""Reads CSV files as spreadsheets save them: any usual encoding and delimiter, and title rows."""
+"""Reads CSV files as spreadsheets save them: with any usual delimiter, and title rows."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ import math
 from pathlib import Path
 import re
 
-from swarm_consensus.core.base.typed_text import decode_text, normalize_text
+from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text, normalize_text
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
@@ -28,7 +28,6 @@ _DELIMITERS = ',;\t|'
 # Seconds, with or without their unit; or m:ss, or h:mm:ss. All may have decimals.
 _SECONDS = re.compile(r'(\d+\.?\d*(?:e[+-]?\d{1,2})?|\.\d+) ?s?')
 _CLOCK_TIME = re.compile(r'(?:(\d{1,3}):(?=[0-5]\d:))?(\d{1,4}):([0-5]\d(?:\.\d+)?)')
-_WORKBOOK_MAGICS = (b'PK\x03\x04', b'\xd0\xcf\x11\xe0')
 
 
 @value
@@ -116,7 +115,11 @@ def read_table(path: Path, *layouts: Sequence[str]) -> CsvTable:
     :raises CalibrationError: there is no such row, or the file is malformed.
     :raises OSError: the file cannot be read.
     """
-    lines = io.StringIO(_text(path), newline=None).readlines()
+    try:
+        text = normalize_text(decode_text(path.read_bytes(), path))
+    except NotUtf8Error as error:
+        raise CalibrationError(f'{error} (in a spreadsheet, as "CSV UTF-8")') from None
+    lines = io.StringIO(text, newline=None).readlines()
     try:
         for number, line in enumerate(lines, 1):
             for delimiter in _DELIMITERS:
@@ -130,17 +133,6 @@ def read_table(path: Path, *layouts: Sequence[str]) -> CsvTable:
         raise CalibrationError(f'{path} is not a valid CSV file: {error}') from error
     wanted = ' or '.join(f'`{",".join(keys)}`' for keys in layouts)
     raise CalibrationError(f'{path} must be a CSV file whose header has the columns {wanted}')
-
-
-def _text(path: Path) -> str:
-    data = path.read_bytes()
-    if data.startswith(_WORKBOOK_MAGICS):
-        raise CalibrationError(f'{path} is a workbook or an archive; save the table as CSV')
-    try:
-        return normalize_text(decode_text(data))
-    except UnicodeDecodeError:
-        # Excel's default in western locales. A misread name matches nothing, and is reported.
-        return normalize_text(data.decode('cp1252', errors='replace'))
 
 
 def _columns(headings: Sequence[str]) -> dict[str, int]:

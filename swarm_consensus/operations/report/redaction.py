@@ -89,12 +89,12 @@ def known_secrets(swarm: Swarm | None, settings: Any, environ: Mapping[str, str]
         elif key == 'key_file':
             # The path may name a variable or a package that only the robot has.
             with suppress(ValueError):
-                yield from _read(resolve(text, swarm.file.parent)).split()
+                yield from _find_in_file(rb'[!-~]+', resolve(text, swarm.file.parent))
         for user in _URL_USER.findall(text):
             yield from (user.rpartition(':')[2], unquote(user.rpartition(':')[2]))
     for folder in filter(None, (swarm.keys_folder, swarm.network.certificates)):
         for path in Path(folder).glob(f'*{KEY_SUFFIX}'):
-            yield from re.findall(r'[A-Za-z0-9+/=]{32,}', _read(path))
+            yield from _find_in_file(rb'[A-Za-z0-9+/=]{32,}', path)
 
 
 def _fields(data: Any, key: str = '') -> Iterator[tuple[str, str]]:
@@ -109,9 +109,9 @@ def _fields(data: Any, key: str = '') -> Iterator[tuple[str, str]]:
         yield key, data
 
 
-def _read(path: str | Path) -> str:
-    """Return the text of a file; '' if this machine or user does not have it."""
+def _find_in_file(pattern: bytes, path: str | Path) -> list[str]:
+    """Return the matches of an ASCII pattern, even in a damaged file; none in an unreadable one."""
     if not (os.path.isfile(path) and os.access(path, os.R_OK)):
-        return ''
-    with open(path, encoding='utf-8', errors='replace') as file:
-        return file.read(_FILE_BYTES_MAX)
+        return []
+    with open(path, 'rb') as file:
+        return [each.decode() for each in re.findall(pattern, file.read(_FILE_BYTES_MAX))]

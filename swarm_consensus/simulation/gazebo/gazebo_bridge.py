@@ -135,7 +135,7 @@ class GazeboBridge(ManagedNode):
         except (ValueError, ImportError) as error:
             raise StartError(f"cannot load Gazebo's Python bindings: {error}") from None
         routes = []
-        for entry in yaml.safe_load(path.read_text(encoding='utf-8')):
+        for entry in yaml.safe_load(path.read_bytes()):
             routes.append(_Route(self, gazebo, entry))
             self._entities.callback(routes[-1].close)
 

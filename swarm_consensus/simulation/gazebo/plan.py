@@ -13,6 +13,7 @@ import yaml
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.processes.child_process import ProcessCommand
 from swarm_consensus.core.ros.processes.compose import PACKAGE
@@ -196,7 +197,7 @@ def _bridge_entries(
 ) -> list[bridge_config.Entry]:
     path = Path(options.bridge or package_share(PACKAGE) / 'launch' / 'gazebo_bridge.yaml')
     try:
-        entries = bridge_config.expand(path.read_text(encoding='utf-8-sig'), namespaces, renamed)
+        entries = bridge_config.expand(decode_text(path.read_bytes(), path), namespaces, renamed)
     except OSError as error:
         raise ValueError(f'cannot read {path}: {error.strerror}') from None
     entry = bridge_config.from_gazebo

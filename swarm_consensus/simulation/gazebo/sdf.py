@@ -12,6 +12,7 @@ from xml.parsers import expat
 import numpy as np
 
 from swarm_consensus.core.base.geometry.rigid import Transform, matrix
+from swarm_consensus.core.base.typed_text import decode_text
 
 _FILE_TAG = re.compile(r'uri|filename|.*_map|diffuse|normal')
 
@@ -37,7 +38,7 @@ def read(path: Path) -> Element:
     :raises ValueError: the file is missing or invalid.
     """
     try:
-        root = parse(path.read_text(encoding='utf-8-sig', errors='replace'))
+        root = parse(decode_text(path.read_bytes(), path))
     except OSError as error:
         raise ValueError(f'cannot read {path}: {error.strerror}') from None
     except expat.ExpatError as error:

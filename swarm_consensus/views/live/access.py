@@ -14,6 +14,7 @@ import stat
 import tempfile
 from urllib.parse import quote
 
+from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text
 from swarm_consensus.core.radio.keys.rights import BUILT_IN_ROLES, OPERATOR
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.views.http.settings import HttpSettings
@@ -119,16 +120,16 @@ def token_from(path: Path) -> str:
     """
     if not path.exists():
         _create_token(path)
-    with open(path, encoding='utf-8') as file:
+    with open(path, 'rb') as file:
         if os.fstat(file.fileno()).st_mode & (stat.S_IRWXG | stat.S_IRWXO):
             raise AccessError(f'{path}: others may read it; chmod 600 {path}')
-        try:
-            text = file.read(_TOKEN_FILE.maximum + 1)
-        except UnicodeDecodeError:
-            raise AccessError(f'{path}: the token file is not a text file') from None
-    if len(text) > _TOKEN_FILE.maximum:
+        data = file.read(_TOKEN_FILE.maximum + 1)
+    if len(data) > _TOKEN_FILE.maximum:
         raise AccessError(_TOKEN_FILE.exceeded(str(path), None))
-    token = text.strip()
+    try:
+        token = decode_text(data, path).strip()
+    except NotUtf8Error as error:
+        raise AccessError(str(error)) from None
     if not token:
         raise AccessError(f'{path}: it contains no token; remove it to generate a new one')
     return token

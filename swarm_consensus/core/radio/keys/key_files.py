@@ -22,7 +22,7 @@ from types import MappingProxyType
 import yaml
 
 from swarm_consensus.core.base.owners import chown_to_directory_owner
-from swarm_consensus.core.base.typed_text import decode_text, normalize_text
+from swarm_consensus.core.base.typed_text import NOT_UTF8, NotUtf8Error, decode_text, normalize_text
 from swarm_consensus.core.radio.keys import curve
 from swarm_consensus.core.radio.keys.keyring import KeyHolder
 from swarm_consensus.core.radio.keys.keys import Keys, PublicKeys
@@ -287,10 +287,9 @@ def _read(path: Path, secret: bool = False) -> str:
     if len(data) > _FILE_BYTES_MAX:
         raise KeysError(path, f'is larger than {_FILE_BYTES_MAX} bytes; {_DEAL} has not written it')
     try:
-        text = decode_text(data)
-    except UnicodeDecodeError as error:
-        line = data[: error.start].count(b'\n') + 1
-        raise KeysError(path, f'is not UTF-8; {_again(path)}', line) from None
+        text = decode_text(data, path)
+    except NotUtf8Error as error:
+        raise KeysError(path, f'is {NOT_UTF8}, or copy it again', error.line) from None
     # Normalize changes made by editors and word processors; the hash still protects the content.
     return normalize_text(text).translate(_STRAIGHT).expandtabs(2)
 

@@ -19,6 +19,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.agents.judge.judge import OPTIONAL_PARAMETERS, EndpointError
 from swarm_consensus.features.agents.judge.replies import shown
@@ -50,8 +51,10 @@ def read_key(variable: str, file: str, environment: Mapping[str, str] = os.envir
     parameter = 'key_file' if file else 'key_variable'
     where = 'key_file' if file else 'the environment variable that key_variable names'
     try:
-        key = Path(file).read_text() if file else environment.get(variable, '')
-    except (OSError, UnicodeDecodeError):
+        key = decode_text(Path(file).read_bytes(), file) if file else environment.get(variable, '')
+    except NotUtf8Error as error:
+        raise MachineError(f'key_file {error}', parameter) from None
+    except OSError:
         raise MachineError('key_file cannot be read', parameter) from None
     key = key.strip()
     if not key:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.quantities import read_time
+from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.client.cli.asking import add_robot_actions, ask
 from swarm_consensus.core.client.cli.input import SETTINGS_FILE, read_file
@@ -55,10 +56,7 @@ def kafka_target(address: str, file: Path | None) -> tuple[dict[str, str], str]:
 
 
 def _settings(file: Path) -> dict[str, str]:
-    try:
-        lines = read_file(file, SETTINGS_FILE).decode('utf-8-sig').splitlines()
-    except UnicodeError:
-        raise ValueError(f'{file}: not valid UTF-8') from None
+    lines = decode_text(read_file(file, SETTINGS_FILE), file).splitlines()
     settings = {}
     for number, line in enumerate(map(str.strip, lines), start=1):
         if line and not line.startswith(('#', ';', '!')):

@@ -94,7 +94,7 @@ def _build_site(
         roadmaps[''],
         source.margin_m,
         source.locations,
-        route_graph=decode_text(graph.read_bytes()) if graph else '',
+        route_graph=decode_text(graph.read_bytes(), graph) if graph else '',
         no_parking=source.no_parking,
         roadmaps=roadmaps if len(by_shape) > 1 else {},
         warnings=warnings,

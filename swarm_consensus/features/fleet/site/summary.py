@@ -96,7 +96,7 @@ def _location_warnings(site: Site) -> Iterator[str]:
 def _blocked_edge_warnings(site: Site) -> Iterator[str]:
     if not site.route_graph:
         return
-    lines = read_route_graph(site.route_graph.encode(), site.floor).edges
+    lines = read_route_graph(site.route_graph, site.floor).edges
     if edges := blocked_edges(lines, site.floor, site.roadmap.drive_radius):
         shown = ', '.join(
             f'{describe_point(each.start)} to {describe_point(each.end)}'
@@ -106,7 +106,7 @@ def _blocked_edge_warnings(site: Site) -> Iterator[str]:
 
 
 def _ignored_in_route_graph(site: Site, has_right_of_way: bool) -> Iterator[str]:
-    ignored = read_route_graph(site.route_graph.encode(), site.floor).ignored
+    ignored = read_route_graph(site.route_graph, site.floor).ignored
     for name, owners in ignored.items():
         yield f'warning: the site ignores `{name}` in the route graph, at {_listed(owners)}'
     if site.roadmap.lanes is not None and not has_right_of_way:

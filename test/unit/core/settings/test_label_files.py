@@ -37,8 +37,8 @@ def test_labels_file_tolerates_bom_crlf_and_blank_lines(tmp_path):
     assert swarm.subjects['sign'] == {'level': 'fused', 'labels': ['traffic light', 'no', 'stöp']}
 
 
-def test_utf16_labels_file_is_read(tmp_path):
-    swarm = read(tmp_path, 'no\r\n\u200bst\u00f6p\r\n'.encode('utf-16'))
+def test_invisible_characters_in_labels_file_are_dropped(tmp_path):
+    swarm = read(tmp_path, 'no\r\n\u200bst\u00f6p\r\n'.encode())
     assert swarm.subjects['sign']['labels'] == ['no', 'st\u00f6p']
 
 
@@ -48,7 +48,8 @@ def test_utf16_labels_file_is_read(tmp_path):
         (None, 'subjects.sign.labels_file is "names.txt", but there is no file'),
         (b'', 'names.txt is empty; it must have one label a line'),
         (b'a\n\nb\n', 'but line 2 of'),
-        (b'\xff\xfe\x00', 'is not valid UTF-8'),
+        ('no\nstöp'.encode('cp1252'), 'names.txt:2: not UTF-8 text; save the file as UTF-8'),
+        ('no\nstop'.encode('utf-16-le'), 'names.txt:1: not UTF-8 text'),
     ],
 )
 def test_invalid_labels_file_error_names_swarm_yaml_line(tmp_path, labels, said):

@@ -670,27 +670,30 @@ def test_directory_instead_of_file_is_rejected(tmp_path: Path) -> None:
 def test_file_that_is_not_utf8_names_line_and_byte(tmp_path: Path) -> None:
     path = tmp_path / 'swarm.yaml'
     path.write_bytes(b'swarm: team\n# caf\xe9\n')
-    with pytest.raises(SwarmFileError, match=r':2: byte 0xe9 is not UTF-8; save the file'):
+    with pytest.raises(SwarmFileError, match=r':2: not UTF-8 text; save the file as UTF-8'):
+        load_swarm(path)
+
+
+@pytest.mark.parametrize('encoding', ['utf-16', 'utf-16-le', 'utf-16-be', 'utf-32'])
+def test_swarm_file_in_another_encoding_is_refused(encoding: str, tmp_path: Path) -> None:
+    path = tmp_path / 'swarm.yaml'
+    path.write_text(GOOD, encoding=encoding)
+    with pytest.raises(SwarmFileError, match=r'swarm.yaml:1: not UTF-8 text; save the file'):
         load_swarm(path)
 
 
 @pytest.mark.parametrize(
     'save',
     [
-        lambda text: text.encode('utf-16'),
-        lambda text: b'\xfe\xff' + text.encode('utf-16-be'),
-        lambda text: text.encode('utf-16-le'),
         lambda text: text.replace('\n', '\r\n').encode('utf-8-sig'),
         lambda text: text.replace(': ', ':\t').encode(),
         lambda text: text.replace('\n', ' \t\n').encode(),
         lambda text: text.replace('  ', '\u00a0\u2003').encode(),
         lambda text: text.replace('stop', '\u200bstop\u2060').replace('sw', '\ufeffsw').encode(),
     ],
-    ids='utf16 utf16-be unmarked windows tabs trailing-tabs odd-spaces invisible'.split(),
+    ids='windows tabs trailing-tabs odd-spaces invisible'.split(),
 )
-def test_swarm_file_loads_in_any_editor_encoding(
-    save: Callable[[str], bytes], tmp_path: Path
-) -> None:
+def test_swarm_file_loads_as_editors_save_it(save: Callable[[str], bytes], tmp_path: Path) -> None:
     file = tmp_path / 'swarm.yaml'
     file.write_bytes(GOOD.encode())
     meant = load_swarm(file)

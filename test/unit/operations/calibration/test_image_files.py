@@ -42,7 +42,7 @@ def test_label_that_the_subject_lacks_is_named(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ('encoding', 'delimiter'), [('utf-8-sig', ','), ('cp1252', ';'), ('utf-16', '\t')]
+    ('encoding', 'delimiter'), [('utf-8-sig', ','), ('utf-8', ';'), ('utf-8', '\t')]
 )
 def test_table_of_a_spreadsheet(tmp_path, encoding, delimiter):
     rows = ['Photos,,', 'File Name,Label,Thing', r'C:\x\A.JPG,Café ,1', ',,', 'b,café,1', 'c,tench']
@@ -58,7 +58,9 @@ def test_table_of_a_spreadsheet(tmp_path, encoding, delimiter):
         (b'file,label\nx/a.jpg,tench\nx/a.jpg,unknown', 'truth.csv:3: .* "tench" above'),
         (b'file,label\nx/a.jpg,tench, Tinca tinca', '3 cells for 2 columns'),
         (b'file,label\n', 'column "label" of the table is empty'),
-        (b'PK\x03\x04', 'save the table as CSV'),
+        (b'PK\x03\x04\x14\x00', 'truth.csv:1: not UTF-8 text; .* as "CSV UTF-8"'),
+        ('file;label\r\nb.jpg;café'.encode('cp1252'), 'truth.csv:2: not UTF-8 text; save the file'),
+        ('file\tlabel\r\n'.encode('utf-16'), 'truth.csv:1: not UTF-8 text; save the file'),
     ],
 )
 def test_invalid_table_is_refused(tmp_path, table, message):

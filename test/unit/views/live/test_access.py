@@ -57,7 +57,7 @@ def test_token_file_readable_by_others_is_rejected(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ('content', 'why'), [(b' \n', 'contains no token'), (b'\xff', 'not a text file')]
+    ('content', 'why'), [(b' \n', 'contains no token'), (b'\xff', 'not UTF-8 text')]
 )
 def test_a_file_without_a_token_is_refused(tmp_path: Path, content: bytes, why: str) -> None:
     path = tmp_path / 'token'

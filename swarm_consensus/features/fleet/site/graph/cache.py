@@ -12,6 +12,7 @@ import os
 from pathlib import Path
 
 from swarm_consensus.core.base.geometry.types import Point
+from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.features.fleet.site.graph.approaches import with_approaches
 from swarm_consensus.features.fleet.site.graph.build import build_graph
@@ -62,7 +63,8 @@ def load_roadmap(
     try:
         lines = None
         if route_graph is not None:
-            lines = read_route_graph(route_graph.read_bytes(), floor).edges
+            text = decode_text(route_graph.read_bytes(), route_graph.name)
+            lines = read_route_graph(text, floor).edges
         graph = _cached_graph(floor, shape, margin, lines=lines, cache=cache)
     except (OSError, ValueError) as error:
         if route_graph is None:

@@ -98,18 +98,10 @@ def _image_path(path: Path, described: _Description) -> Path:
     return beside if not os.path.exists(named) and os.path.isfile(beside) else named
 
 
-def _text_of(data: bytes) -> str:
-    try:
-        text = decode_text(data)
-    except UnicodeDecodeError:
-        text = data.decode('cp1252', 'replace')
-    # Nav2's parser accepts tabs, and PyYAML does not.
-    return text.replace('\t', ' ')
-
-
 def _read_description(path: Path) -> _Description:
     try:
-        content = yaml.safe_load(_text_of(path.read_bytes()))
+        # Nav2's parser accepts tabs, and PyYAML does not.
+        content = yaml.safe_load(decode_text(path.read_bytes(), path.name).replace('\t', ' '))
     except OSError as error:
         raise ValueError(error.strerror) from None
     except yaml.MarkedYAMLError as error:

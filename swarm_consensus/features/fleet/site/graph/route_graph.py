@@ -12,7 +12,6 @@ import msgspec
 import numpy as np
 
 from swarm_consensus.core.base.geometry.types import Point
-from swarm_consensus.core.base.typed_text import decode_text
 from swarm_consensus.features.fleet.site.graph.build import classify
 from swarm_consensus.features.fleet.site.graph.clearance import ClearanceField
 from swarm_consensus.features.fleet.site.graph.grid import FloorGrid
@@ -73,13 +72,13 @@ class RouteGraphFile(NamedTuple):
     ignored: dict[str, list[str]]
 
 
-def read_route_graph(data: bytes, floor: FloorGrid) -> RouteGraphFile:
+def read_route_graph(text: str, floor: FloorGrid) -> RouteGraphFile:
     """Parse GeoJSON; raise ValueError if it is invalid, or does not belong to this floor."""
     points: dict[int | None, Point] = {}
     edges = []
     ignored = defaultdict(list)
     try:
-        for feature in msgspec.json.decode(decode_text(data), type=_Collection).features:
+        for feature in msgspec.json.decode(text, type=_Collection).features:
             if feature.geometry is None or feature.geometry.type not in (_NODE_TYPE, *_EDGE_TYPES):
                 continue
             properties = msgspec.convert(feature.properties or {}, _Properties, strict=False)
@@ -92,7 +91,7 @@ def read_route_graph(data: bytes, floor: FloorGrid) -> RouteGraphFile:
                 points[properties.id] = _point_of(properties.id, feature.geometry, floor)
             for name in _ignored_properties(properties, is_node=is_node):
                 ignored[name].append(f'{"node" if is_node else "edge"} {properties.id}')
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+    except msgspec.DecodeError as error:
         raise ValueError(f'invalid GeoJSON: {error}') from None
     return RouteGraphFile([_edge_of(each, points) for each in edges], dict(ignored))
 

@@ -245,19 +245,23 @@ def test_modified_secret_file_is_rejected(folder: Path, field: str, text: str, s
 @pytest.mark.parametrize(
     'save',
     [
-        lambda text: text.encode('utf-16'),
         lambda text: text.replace('\n', '\r\n').encode('utf-8-sig'),
         lambda text: text.replace('  ', '\t').replace(': ', ':\t').encode(),
         lambda text: text.replace(' ', '\u00a0').replace('version', '\u200bversion').encode(),
         lambda text: text.replace('"', '\u201d').replace("'", '\u2019').encode(),
     ],
-    ids='utf16 windows tabs odd-characters curly-quotes'.split(),
+    ids='windows tabs odd-characters curly-quotes'.split(),
 )
 def test_key_files_reformatted_by_editor_still_load(
     folder: Path, name: str, save: Callable[[str], bytes]
 ) -> None:
     (folder / name).write_bytes(save((folder / name).read_text()))
     assert load(folder) == DEALT['r1']
+
+
+def test_key_file_in_another_encoding_is_rejected(folder: Path) -> None:
+    (folder / 'r1.key').write_text((folder / 'r1.key').read_text(), encoding='utf-16')
+    assert 'r1.key:1: is not UTF-8 text; save the file as UTF-8' in failure(folder)
 
 
 @pytest.mark.parametrize('name', [PUBLIC_FILE, 'r1.key'])

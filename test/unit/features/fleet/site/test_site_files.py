@@ -1,6 +1,5 @@
 """Maps, masks, route graphs and names as users have them."""
 
-import codecs
 import math
 
 import numpy as np
@@ -86,12 +85,19 @@ def test_yaw_of_the_origin_is_ignored_with_a_warning(tmp_path, capsys):
     assert 'a yaw of 1.57 rad, which Nav2 and the site ignore' in said(capsys, 'check', file)
 
 
-@pytest.mark.parametrize('encoding', ['cp1252', 'utf-16', 'utf-8-sig'])
-def test_map_file_is_read_as_editors_save_it(tmp_path, encoding):
+def test_map_file_is_read_as_editors_save_it(tmp_path):
     file = write_map(tmp_path / 'Küche.yaml', HALL, mode='Trinary')
     digest = read_floor(file).digest
-    file.write_bytes(file.read_text().replace(': ', ':\t').replace('\n', '\r\n').encode(encoding))
+    file.write_text(file.read_text().replace(': ', ':\t'), encoding='utf-8-sig', newline='\r\n')
     assert read_floor(file).digest == digest
+
+
+@pytest.mark.parametrize('encoding', ['cp1252', 'utf-16'])
+def test_map_file_in_another_encoding_is_refused(tmp_path, encoding):
+    file = write_map(tmp_path / 'Küche.yaml', HALL)
+    file.write_text(f'# Küche\n{file.read_text()}', encoding=encoding)
+    with pytest.raises(ValueError, match='Küche.yaml:1: not UTF-8 text; save the file as UTF-8'):
+        read_floor(file)
 
 
 def test_image_is_found_beside_a_copied_map_file(tmp_path):
@@ -100,14 +106,17 @@ def test_image_is_found_beside_a_copied_map_file(tmp_path):
     assert 'missing image /elsewhere/maps/map.png' in warning
 
 
-@pytest.mark.parametrize(('bom', 'encoding'), [(codecs.BOM_UTF8, 'utf-8'), (b'', 'utf-16')])
-def test_route_graph_is_read_as_editors_save_it(tmp_path, bom, encoding):
+def test_route_graph_may_have_a_bom_but_no_other_encoding(tmp_path):
     write_map(tmp_path / 'map.yaml', HALL)
     graph = write_graph(tmp_path / 'g.json', LANE, both_ways((0, 1), (1, 2)))
     file = write_swarm(tmp_path, 'graph: g.json')
     digest = site_of(file).digest
-    graph.write_bytes(bom + graph.read_text().encode(encoding))
+    text = graph.read_text()
+    graph.write_text(text, encoding='utf-8-sig')
     assert site_of(file).digest == digest
+    graph.write_text(text, encoding='utf-16')
+    with pytest.raises(ValueError, match='g.json:1: not UTF-8 text; save the file as UTF-8'):
+        site_of(file)
 
 
 def test_route_graph_names_what_is_not_obeyed_and_skips_other_features(tmp_path, capsys):

@@ -241,7 +241,7 @@ def test_a_route_graph_keeps_its_one_way_edges_and_loses_those_through_walls(tmp
         assert roadmap.distance((4, 1), (1, 1)) == pytest.approx(11)
         assert roadmap.distance((4, 1), (8, 1)) == math.inf
         assert not plan_parking(roadmap).spots
-    (blocked,) = blocked_edges(read_route_graph(file.read_bytes(), rooms()).edges, rooms(), RADIUS)
+    (blocked,) = blocked_edges(read_route_graph(file.read_text(), rooms()).edges, rooms(), RADIUS)
     assert (blocked.start, blocked.end) == ((4, 1), (8, 1))
 
 
