@@ -43,10 +43,10 @@ from swarm_consensus.core.decide.challenges import (
 from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult, Subjects
 from swarm_consensus.core.decide.fusion.summary import BeliefBounds
 from swarm_consensus.core.decide.fusion.table import Fused
+from swarm_consensus.core.decide.idle_times import IdleTimes
 from swarm_consensus.core.decide.policy.electorate import ALONE, Electorate
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
-from swarm_consensus.core.decide.recent_evidence import RecentEvidence
 from swarm_consensus.core.decide.values.types import (
     Command,
     Decision,
@@ -64,6 +64,7 @@ from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 
 SUBJECT_CHARACTERS_MAX = 256
+RECENT_INSTANCES_MAX = 200_000
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 PARTIAL_TABLE = 'this robot is a learner, and the leader may have more evidence'
 
@@ -116,7 +117,8 @@ class DecisionCoordinator:
         self.policies = PoliciesInForce(config.policies, len(config.robots))
         self.attempts = CommitAttempts(config, state, request_ids)
         self._fused = FusedAnswers(config.robot)
-        self._recent = RecentEvidence()
+        # The fused and agreed instances that had evidence within their `keep`.
+        self._recent = IdleTimes(RECENT_INSTANCES_MAX)
         self._agreed: AgreedHooks | None = None
         self.subjects = Subjects(
             self.policies, config.subjects_open_max, config.observers_by_subject()
@@ -531,12 +533,12 @@ class DecisionCoordinator:
             return
         if policy.level is Level.COMMITTED:
             self.on_seen(subject, now_ns)
-        else:
-            self._recent.record(subject, policy, now_ns)
+        elif keep_ns := policy.keep_ns_of(subject):
+            self._recent.record_use(subject, now_ns, keep_ns=keep_ns)
 
     def last_evidence_ns(self, subject: str, now_ns: int) -> int | None:
         """Return when an agreed instance was last seen or in use; None if not within `keep`."""
-        return now_ns if self.in_use(subject) else self._recent.last_ns(subject)
+        return now_ns if self.in_use(subject) else self._recent.last_use_ns(subject)
 
     def forget(self, subject: str, now_ns: int) -> None:
         """Drop all local state of a subject whose decision was forgotten."""

@@ -79,6 +79,10 @@ class Policy:
         """Return whether sensors can decide the subject, and not only proposals."""
         return bool(self.labels or self.numbers)
 
+    def keep_ns_of(self, subject: str) -> int:
+        """Return for how long an unused subject is kept; 0 for ever. Only instances expire."""
+        return 0 if subject == self.name else self.keep_ns
+
     def is_valid_row(self, row: Sequence[float]) -> bool:
         """Return whether the log-likelihoods, or the measurement, of some evidence are valid."""
         if self.numbers:

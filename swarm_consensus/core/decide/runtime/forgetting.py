@@ -16,7 +16,7 @@ from swarm_consensus.core.base.bounds import COMMAND_OVERHEAD_BYTES
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.policy.electorate import Electorate
 from swarm_consensus.core.decide.policy.policy import Policy
-from swarm_consensus.core.decide.runtime.idle_instances import IdleInstances, KeptInstance
+from swarm_consensus.core.decide.runtime.kept_instances import KeptInstance, KeptInstances
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.log.state.commands import ForgetCommand, ForgetRow, ForgetStep
 from swarm_consensus.core.loop.interface.core import Core
@@ -44,7 +44,7 @@ class Forgetting(Feature):
         self._core = core
         policies = [policy for policy in core.config.policies if policy.level is Level.COMMITTED]
         periods_ns = [policy.keep_ns // SAVES_PER_KEEP for policy in policies if policy.keep_ns]
-        self._instances = IdleInstances(
+        self._instances = KeptInstances(
             core.storage,
             core.boot.records,
             period_ns=max(ROUND_NS, min([*periods_ns, SAVE_PERIOD_NS_MAX])),
@@ -125,10 +125,10 @@ class Forgetting(Feature):
             subject = decision.subject
             self._read_index = decision.index
             if keep_ns := self._keep_ns(subject):
-                instance = self._instances.on_decided(subject, decision.index, now_ns)
+                self._instances.on_decided(subject, decision.index, now_ns)
                 if subject not in self._queued:
                     self._queued.add(subject)
-                    due_ns = now_ns + keep_ns - self._instances.idle_ns(instance, now_ns)
+                    due_ns = now_ns + keep_ns - self._instances.times.idle_ns(subject, now_ns)
                     heapq.heappush(self._queue, (due_ns, subject))
 
     def _take_due_instances(self, now_ns: int) -> list[ForgetRow]:
@@ -142,7 +142,7 @@ class Forgetting(Feature):
             subject = self._queue[0][1]
             instance = self._get_and_refresh_instance(subject, now_ns)
             assert instance is not None
-            wait_ns = self._keep_ns(subject) - self._instances.idle_ns(instance, now_ns)
+            wait_ns = self._keep_ns(subject) - self._instances.times.idle_ns(subject, now_ns)
             if wait_ns <= 0:
                 due.append((subject, instance.index, 0))
                 wait_ns = RETRY_NS
@@ -161,7 +161,7 @@ class Forgetting(Feature):
         instance = self._get_and_refresh_instance(subject, now_ns)
         if instance is None:
             return False
-        idle_ns = self._instances.idle_ns(instance, now_ns)
+        idle_ns = self._instances.times.idle_ns(subject, now_ns)
         tally = voters.count_by_policy(subject, self._core.coordinator.policy(subject))
         support = sum(count for policy, count in tally if 0 < _keep_ns(policy, subject) <= idle_ns)
         return support >= voters.needed
@@ -172,7 +172,7 @@ class Forgetting(Feature):
         for subject, index, _ in rows:
             instance = self._get_and_refresh_instance(subject, now_ns)
             if instance is not None and instance.has_evidence:
-                idle_ns = self._instances.idle_ns(instance, now_ns)
+                idle_ns = self._instances.times.idle_ns(subject, now_ns)
                 keep_ns = self._keep_ns(subject)
                 # Half of the period allows for the delay of the notice.
                 if idle_ns + min(GRACE_NS, keep_ns) // 2 < keep_ns:
@@ -190,9 +190,7 @@ class Forgetting(Feature):
 
 def _keep_ns(policy: Policy | None, subject: str) -> int:
     """Return for how long a policy keeps the committed decision on a subject; 0 for ever."""
-    if policy is None or policy.level is not Level.COMMITTED or subject == policy.name:
-        return 0
-    return policy.keep_ns
+    return policy.keep_ns_of(subject) if policy and policy.level is Level.COMMITTED else 0
 
 
 def _batches(rows: Sequence[ForgetRow]) -> Iterable[tuple[ForgetRow, ...]]:

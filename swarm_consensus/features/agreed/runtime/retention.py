@@ -16,6 +16,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decide.idle_times import IdleTimes
 from swarm_consensus.core.decide.policy.policy import Policies
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
@@ -57,17 +58,15 @@ class AgesKept:
 
 
 @dataclass(slots=True)
-class _Use:
+class _Instance:
     """
-    The last use of one instance.
+    A settled instance that has `keep`.
 
-    :ivar used_ns: time of the newest decision, evidence or announcement.
     :ivar evidence_ns: time of the newest evidence that this robot has announced.
     """
 
     key: int
     keep_ns: int
-    used_ns: int
     evidence_ns: int | None = None
 
 
@@ -76,7 +75,7 @@ class _Shard:
     """The instances of one census that have `keep`; `stored` is its record on disk."""
 
     period_ns: int
-    uses: dict[str, _Use] = field(default_factory=dict)
+    instances: dict[str, _Instance] = field(default_factory=dict)
     stored: AgesKept | None = None
 
 
@@ -88,6 +87,8 @@ class Retention:
         self._agreement = agreement
         self._policies = Policies(core.config.policies)
         self._random = core.random_for('agreed retention')
+        # The newest decision, evidence or announcement of each instance.
+        self._times = IdleTimes()
         self._shards: dict[str, _Shard] = {}
         # Heap of the next inspection of each shard.
         self._due: list[tuple[int, str]] = []
@@ -99,27 +100,27 @@ class Retention:
             (kept.census, key, epoch): age_s for kept in restored for key, epoch, age_s in kept.ages
         }
         for subject in agreement.settled_subjects:
-            if use := self._track(subject, core.boot.time_ns):
-                epoch, _ = agreement.latest_outcome(subject)
-                use.used_ns -= ages_s.get((census_of(subject), use.key, epoch), 0) * SECOND
+            where = census_of(subject), subject_key(subject), agreement.settled_epoch(subject)
+            self.renew(subject, core.boot.time_ns, idle_ns=ages_s.get(where, 0) * SECOND)
 
     @property
     def due_ns(self) -> int | None:
         """Return the time of the next inspection; None if there are no instances."""
         return self._due[0][0] if self._due else None
 
-    def _track(self, subject: str, now_ns: int) -> _Use | None:
-        """Return the timer of a settled subject, starting it if it is new; None without `keep`."""
+    def renew(self, subject: str, now_ns: int, idle_ns: int = 0) -> None:
+        """Record a use of a settled subject, `idle_ns` ago, if it has `keep`."""
         policy = self._policies.find(subject)
-        if policy is None or not policy.keep_ns or subject == policy.name:
-            return None
+        if policy is None or not policy.keep_ns_of(subject):
+            return
         census = census_of(subject)
         if census not in self._shards:
             period_ns = self._period_ns(subject.partition('/')[0])
             self._shards[census] = _Shard(period_ns)
             heappush(self._due, (now_ns + self._random.randrange(period_ns), census))
-        new = _Use(subject_key(subject), policy.keep_ns, used_ns=now_ns)
-        return self._shards[census].uses.setdefault(subject, new)
+        new = _Instance(subject_key(subject), policy.keep_ns)
+        self._shards[census].instances.setdefault(subject, new)
+        self._times.record_use(subject, now_ns - idle_ns)
 
     def _period_ns(self, root: str) -> int:
         keep_ns = min(
@@ -129,23 +130,19 @@ class Retention:
         )
         return min(max(keep_ns // PERIODS_PER_KEEP, PERIOD_MIN_NS), PERIOD_MAX_NS)
 
-    def renew(self, subject: str, now_ns: int) -> None:
-        """Restart the timer of a settled subject."""
-        if use := self._track(subject, now_ns):
-            use.used_ns = now_ns
-
     def forget(self, subject: str) -> None:
         """Drop the timer of a forgotten subject."""
         if shard := self._shards.get(census_of(subject)):
-            shard.uses.pop(subject, None)
+            shard.instances.pop(subject, None)
+            self._times.remove(subject)
 
     def receive(self, message: InstancesUsed, now_ns: int) -> None:
         """Restart the timers of the instances on which a peer has evidence."""
         if shard := self._shards.get(message.census):
             keys = set(message.keys)
-            for use in shard.uses.values():
-                if use.key in keys:
-                    use.used_ns = now_ns
+            for subject, instance in shard.instances.items():
+                if instance.key in keys:
+                    self._times.record_use(subject, now_ns)
 
     def inspect_due_shards(self, now_ns: int) -> list[AgesKept]:
         """Inspect the shards that are due, and return the records to store."""
@@ -159,7 +156,7 @@ class Retention:
             if kept != shard.stored:
                 shard.stored = kept
                 records.append(kept)
-            if shard.uses:
+            if shard.instances:
                 heappush(self._due, (now_ns + shard.period_ns, census))
             else:
                 del self._shards[census]
@@ -168,9 +165,9 @@ class Retention:
 
     def _ages_record(self, census: str, shard: _Shard, now_ns: int) -> AgesKept:
         ages = [
-            (use.key, self._agreement.settled_epoch(subject), (now_ns - use.used_ns) // SECOND)
-            for subject, use in shard.uses.items()
-            if now_ns - use.used_ns >= SECOND
+            (instance.key, self._agreement.settled_epoch(subject), age_s)
+            for subject, instance in shard.instances.items()
+            if (age_s := self._times.idle_ns(subject, now_ns) // SECOND) > 0
         ]
         return AgesKept(census, tuple(ages[:AGES_MAX]))
 
@@ -182,16 +179,20 @@ class Retention:
         self._announce_used(census, shard, now_ns)
         # A peer's evidence takes up to a period to be announced.
         known_ns = now_ns - shard.period_ns
-        return {name for name, use in shard.uses.items() if known_ns - use.used_ns >= use.keep_ns}
+        return {
+            subject
+            for subject, instance in shard.instances.items()
+            if self._times.idle_ns(subject, known_ns) >= instance.keep_ns
+        }
 
     def _announce_used(self, census: str, shard: _Shard, now_ns: int) -> None:
         keys = []
-        for subject, use in shard.uses.items():
+        for subject, instance in shard.instances.items():
             evidence_ns = self._core.coordinator.last_evidence_ns(subject, now_ns)
-            if evidence_ns is not None and evidence_ns != use.evidence_ns:
-                use.evidence_ns = evidence_ns
-                use.used_ns = max(use.used_ns, evidence_ns)
-                keys.append(use.key)
+            if evidence_ns is not None and evidence_ns != instance.evidence_ns:
+                instance.evidence_ns = evidence_ns
+                self._times.record_use(subject, evidence_ns)
+                keys.append(instance.key)
         for first in range(0, len(keys), KEYS_MAX):
             message = InstancesUsed(census, tuple(keys[first : first + KEYS_MAX]))
             self._core.sender.offer(message, ())
