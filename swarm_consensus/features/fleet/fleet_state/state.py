@@ -34,6 +34,12 @@ from swarm_consensus.features.fleet.missions.protocol.operations import (
     MissionResultStatus,
     Signal,
 )
+from swarm_consensus.features.fleet.tasks.protocol.addition import (
+    AddOperation,
+    Effects,
+    add_task,
+    addition_of,
+)
 from swarm_consensus.features.fleet.tasks.protocol.book import TaskBook
 from swarm_consensus.features.fleet.tasks.protocol.commands import (
     LimitCommand,
@@ -46,20 +52,23 @@ from swarm_consensus.features.fleet.tasks.protocol.control_values import (
     AddTaskWithTerms,
     ControlCommand,
 )
-from swarm_consensus.features.fleet.tasks.protocol.data import apply_with_places, forget_data
-from swarm_consensus.features.fleet.tasks.protocol.itinerary import AddTaskWithPlaces
+from swarm_consensus.features.fleet.tasks.protocol.data import forget_data
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
+    AddTaskWithPlaces,
+    ResolveTransport,
+)
 from swarm_consensus.features.fleet.tasks.protocol.itinerary_table import (
     ItineraryCommand,
     ItineraryOutcome,
     ItineraryTable,
 )
-from swarm_consensus.features.fleet.tasks.protocol.objects import apply_with_keys
+from swarm_consensus.features.fleet.tasks.protocol.objects import move_tasks
 from swarm_consensus.features.fleet.tasks.protocol.operations import (
-    AddTask,
     AddTaskAtObject,
-    AddTaskWithData,
     CancelTask,
     LimitTasks,
+    MoveTasks,
+    Operation,
     Report,
     TaskResult,
     TaskResultStatus,
@@ -82,7 +91,7 @@ _COMMAND_OF: dict[type, Callable[..., OperationCommand]] = {
     LimitTasks: LimitCommand,
 }
 _BookCommand = TaskCommand | TaskWithDataCommand | ObjectTaskCommand
-_ADDITIONS = (AddTask, AddTaskWithData, AddTaskAtObject, BeginMission, Signal)
+_TasksCommand = _BookCommand | ItineraryCommand | LimitCommand
 
 
 class FleetState(ReplicatedState):
@@ -141,7 +150,7 @@ class FleetState(ReplicatedState):
             return super().is_addition(command)
         if isinstance(command.operation, AttemptHeartbeat):
             return bool(command.operation.details)
-        return type(command.operation) in _ADDITIONS
+        return isinstance(command.operation, AddOperation | BeginMission | Signal)
 
     def new_generation(self) -> None:
         """Mark what a restore or a recovery may have made out of date."""
@@ -170,29 +179,32 @@ class FleetState(ReplicatedState):
         if isinstance(command, RosterCommand):
             noted, fresh = self.roster.apply_command(self.tasks, leases.time_ms, command)
             return Applied(command.request_id, noted, fresh)
-        if isinstance(command, ItineraryCommand):
-            result, tasks, events = apply_with_places(
-                self.tasks, self.keyvalue, self.index, command.operation
-            )
-            self.roster.note_ends(tasks, leases.time_ms)
-            events = [*events, *self._forget_data(tasks)]
-            return Applied(command.request_id, ItineraryOutcome(result), bool(tasks), events, tasks)
-        if isinstance(command, TaskCommand):
-            result, tasks = self.roster.apply_to_book(
-                self.tasks, self.index, leases.time_ms, command.operation, self.controls
-            )
-            events = self._forget_data(tasks)
-        elif isinstance(command, TaskWithDataCommand | ObjectTaskCommand):
-            result, tasks, events = apply_with_keys(
-                self.tasks, self.keyvalue, self.index, command.operation
-            )
-        elif isinstance(command, LimitCommand):
-            result, tasks = self.tasks.limit(self.index, leases.time_ms, command.operation)
-            events = ()
-        else:
+        if not isinstance(command, _TasksCommand):
             return super()._execute_operation(command)
+        result, tasks, events = self._change_tasks(command.operation)
+        if isinstance(command, ItineraryCommand):
+            return Applied(command.request_id, ItineraryOutcome(result), bool(tasks), events, tasks)
         changed = result.status is TaskResultStatus.DONE
         return Applied(command.request_id, result, changed, events, tasks)
+
+    def _change_tasks(
+        self, operation: Operation | AddOperation | MoveTasks | LimitTasks | ResolveTransport
+    ) -> Effects:
+        book, index, time_ms = self.tasks, self.index, self.keyvalue.leases.time_ms
+        if isinstance(operation, AddOperation):
+            return add_task(book, self.keyvalue, index, addition_of(operation))
+        if isinstance(operation, MoveTasks):
+            return move_tasks(book, self.keyvalue, index, operation)
+        if isinstance(operation, LimitTasks):
+            return *book.limit(index, time_ms, operation), ()
+        if isinstance(operation, ResolveTransport):
+            result, tasks = book.resolve(index, time_ms, operation)
+            self.roster.note_ends(tasks, time_ms)
+        else:
+            result, tasks = self.roster.apply_to_book(
+                book, index, time_ms, operation, self.controls
+            )
+        return result, tasks, self._forget_data(tasks)
 
     def _command_for(self, operation: Any) -> OperationCommand:
         if isinstance(operation, CancelTask | Report):

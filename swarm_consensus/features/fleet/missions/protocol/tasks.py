@@ -29,11 +29,12 @@ from swarm_consensus.features.fleet.missions.protocol.rows import (
     MissionRow,
 )
 from swarm_consensus.features.fleet.missions.protocol.searches import SearchSteps
-from swarm_consensus.features.fleet.tasks.protocol.data import (
-    add_with_keys,
-    apply_with_places,
-    forget_data,
+from swarm_consensus.features.fleet.tasks.protocol.addition import (
+    TaskAddition,
+    add_task,
+    addition_of,
 )
+from swarm_consensus.features.fleet.tasks.protocol.data import forget_data
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.fleet.tasks.protocol.operations import (
     ATTEMPTS_MAX,
@@ -43,7 +44,7 @@ from swarm_consensus.features.fleet.tasks.protocol.operations import (
     TaskResultStatus,
     new_task,
 )
-from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, TaskStatus, data_key
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.fleet.tasks.protocol.state import StateWithTasks
 from swarm_consensus.features.keyvalue.protocol.operations import Event as KeyEvent
 
@@ -188,16 +189,11 @@ class TaskSteps:
             self._end(row, number, _failed(number, 'TaskRefused', 'the task is invalid'))
             return [], ()
         name = operation.add.task.task
-        target = (state.tasks, state.keyvalue, state.index)
         if len(operation.places) == 2 or operation.places[0].location or operation.priority:
-            result, tasks, events = apply_with_places(*target, operation)
-        elif operation.data:
-            keys = {data_key(name): operation.data}
-            result, tasks, events = add_with_keys(*target, operation.add, keys)
+            addition = addition_of(operation)
         else:
-            now_ms = state.keyvalue.leases.time_ms
-            events = ()
-            result, tasks = state.tasks.apply(state.index, now_ms, operation.add)
+            addition = TaskAddition(operation.add, operation.data or None)
+        result, tasks, events = add_task(state.tasks, state.keyvalue, state.index, addition)
         if result.status is TaskResultStatus.DONE:
             activity.state = ActivityState.RUNNING
             activity.beat = name.encode()

@@ -314,11 +314,9 @@ class TaskBook:
             self._watch_expiry(task)
         return self._result(TaskResultStatus.DONE), self._changes
 
-    def note_places(self, operation: AddTaskWithPlaces) -> None:
+    def note_places(self, name: str, places: tuple[TaskPlace, ...], priority: int) -> None:
         """Store the itinerary of the task that this entry has added."""
-        name = operation.add.task.task
-        trip = Itinerary(name, operation.places, since=self._index, priority=operation.priority)
-        self._table.put(trip)
+        self._table.put(Itinerary(name, places, since=self._index, priority=priority))
 
     def new_generation(self) -> None:
         """Let every live transport wait for a person, since its load may have moved."""

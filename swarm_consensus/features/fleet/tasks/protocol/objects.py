@@ -8,18 +8,13 @@ its position is the same on all robots.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
+from swarm_consensus.features.fleet.tasks.protocol.addition import Effects
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.fleet.tasks.protocol.book import TaskBook
-from swarm_consensus.features.fleet.tasks.protocol.data import add_with_keys
-from swarm_consensus.features.fleet.tasks.protocol.operations import (
-    AddTaskAtObject,
-    AddTaskWithData,
-    MoveTasks,
-    TaskResult,
-)
-from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, data_key, object_key
+from swarm_consensus.features.fleet.tasks.protocol.operations import MoveTasks
+from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, object_key
 from swarm_consensus.features.keyvalue.protocol.operations import Event, Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 
@@ -39,29 +34,16 @@ def tasks_at_objects(book: TaskBook, store: KeyValueStore) -> Iterator[tuple[Tas
             yield record, item.value.decode()
 
 
-def apply_with_keys(
-    book: TaskBook,
-    store: KeyValueStore,
-    index: int,
-    operation: AddTaskWithData | AddTaskAtObject | MoveTasks,
-) -> tuple[TaskResult, Sequence[TaskRecord], Sequence[Event]]:
-    """Apply a task operation with keys; return the `TaskBook.apply` result and events."""
-    if isinstance(operation, MoveTasks):
-        result, changes = book.move(index, store.leases.time_ms, operation.moves)
-        events: list[Event] = []
-        for move in operation.moves:
-            key = object_key(move.task)
-            content = move.object.encode()
-            item = store.get(key)
-            # An object that was named in two partitions can change its ID when they merge.
-            if item is not None and item.value != content:
-                _, put_events = store.apply(index, Put(key, content))
-                events += put_events
-        return result, changes, events
-    name = operation.add.task.task
-    keys: dict[str, bytes] = {}
-    if isinstance(operation, AddTaskAtObject):
-        keys[object_key(name)] = operation.object.encode()
-    if isinstance(operation, AddTaskWithData) or operation.data:
-        keys[data_key(name)] = operation.data
-    return add_with_keys(book, store, index, operation.add, keys)
+def move_tasks(book: TaskBook, store: KeyValueStore, index: int, operation: MoveTasks) -> Effects:
+    """Move tasks to their objects."""
+    result, changes = book.move(index, store.leases.time_ms, operation.moves)
+    events: list[Event] = []
+    for move in operation.moves:
+        key = object_key(move.task)
+        content = move.object.encode()
+        item = store.get(key)
+        # An object that was named in two partitions can change its ID when they merge.
+        if item is not None and item.value != content:
+            _, put_events = store.apply(index, Put(key, content))
+            events += put_events
+    return result, changes, events
