@@ -18,7 +18,7 @@ from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, GENERATION_MAX
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageLocked
-from swarm_consensus.core.storage.generation import Generation, Standing, stored_generation
+from swarm_consensus.core.storage.generation import Generation, GenerationStatus, stored_generation
 from swarm_consensus.features.admin.access.history.merging import merge_histories
 from swarm_consensus.features.admin.access.stored_changes import change_records, recorded_changes
 from swarm_consensus.operations.recovery.known_keys import kept_lines, known_changes
@@ -224,10 +224,10 @@ def _join(swarm: Swarm, arguments: argparse.Namespace) -> None:
     place = place_of(swarm, robot)
     kept = stored_generation(content.records if (content := read_storage(place)) else ())
     known = kept.generation.number == number
-    if known and kept.standing is not Standing.FENCED:
+    if known and kept.status is not GenerationStatus.FENCED:
         print(f'{robot} is set for generation {number} already: start it')
         return
-    if kept.standing is Standing.FENCED and number < kept.generation.number:
+    if kept.status is GenerationStatus.FENCED and number < kept.generation.number:
         raise RecoveryError(f'{robot} was fenced by generation {kept.generation.number}')
     if content is None:
         print(f'WARNING: {place.folder} has no log. Is this the machine and user of {robot}?')

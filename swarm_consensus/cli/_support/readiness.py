@@ -62,11 +62,11 @@ def watch(topics: Mapping[str, str], answers: Mapping[str, tuple[str, str]]) -> 
         while not signal.sigpending():
             for label in [each for each, names in loading.items() if _offers(node, *names)]:
                 del loading[label]
-            standing = standing_of(topics, heard, tuple(loading))
-            if standing != printed:
-                printed = standing
-                sys.stdout.write(f'{STATE_PREFIX}{msgspec.json.encode(standing).decode()}\n')
-            if standing.complete:
+            readiness = readiness_of(topics, heard, tuple(loading))
+            if readiness != printed:
+                printed = readiness
+                sys.stdout.write(f'{STATE_PREFIX}{msgspec.json.encode(readiness).decode()}\n')
+            if readiness.complete:
                 break
             executor.spin_once(timeout_sec=_STEP)
         executor.shutdown()
@@ -90,7 +90,7 @@ def _offers(node: Node, topic: str, name: str) -> bool:
     )
 
 
-def standing_of(
+def readiness_of(
     topics: Mapping[str, str], heard: Mapping[str, SwarmStatus], loading: tuple[str, ...]
 ) -> ReadinessState:
     """Return the swarm's readiness from the latest status of each robot."""

@@ -83,7 +83,7 @@ class SwarmRun:
         self._down = dict.fromkeys(labels, 'is starting')
         # The nodes and programs that have exited and will not be restarted.
         self._ended: set[str] = set()
-        self._standing: ReadinessState | None = None
+        self._readiness: ReadinessState | None = None
         self._ready_timeout = ready_timeout
         self._signals = 0
         # The systemd unit sends SIGHUP for a restart, through which voters keep their votes.
@@ -147,7 +147,7 @@ class SwarmRun:
             self._console.line(label, text)
         elif text.startswith(STATE_PREFIX):
             state = text.removeprefix(STATE_PREFIX)
-            self._standing = msgspec.json.decode(state, type=ReadinessState)
+            self._readiness = msgspec.json.decode(state, type=ReadinessState)
             self._wake.put(None)
         else:
             self._console.say(f'{label}: {text}', 'warn')
@@ -175,16 +175,16 @@ class SwarmRun:
         except OSError as error:
             self._console.say(f'{name} cannot be sent to NOTIFY_SOCKET: {error}', 'warn')
 
-    def _notify_ready(self, standing: ReadinessState) -> None:
+    def _notify_ready(self, readiness: ReadinessState) -> None:
         """
         Report readiness once each consensus_node that can run has published its status.
 
         This waits for neither a quorum nor a model. systemd kills a service that is not ready in
         time, and a robot that boots alone must stay up until the others come.
         """
-        if self._notified_ready or not standing.heard:
+        if self._notified_ready or not readiness.heard:
             return
-        if all(self._plan.consensus[robot] in self._ended for robot in standing.silent):
+        if all(self._plan.consensus[robot] in self._ended for robot in readiness.silent):
             self._notified_ready = True
             self._notify('READY')
 
@@ -203,14 +203,14 @@ class SwarmRun:
             self._notify('READY')
             return
         began = time.monotonic()
-        standing = self._await_readiness()
-        if standing is None:
+        readiness = self._await_readiness()
+        if readiness is None:
             return
-        how = f'{standing.leader} leads'
-        if not standing.leader:
-            command = f'{self._plan.members_command} --add {" ".join(standing.guests)}'
+        how = f'{readiness.leader} leads'
+        if not readiness.leader:
+            command = f'{self._plan.members_command} --add {" ".join(readiness.guests)}'
             how = f'as guests; to add them to the log: {command}'
-        heard = f'{len(standing.heard)} of {len(self._plan.consensus)} robots'
+        heard = f'{len(readiness.heard)} of {len(self._plan.consensus)} robots'
         self._console.say(f'ready after {time.monotonic() - began:.1f} s: {heard}, {how}')
 
     def _await_readiness(self) -> ReadinessState | None:
@@ -221,17 +221,17 @@ class SwarmRun:
             # Read these first: the check prints its last state before it ends.
             check_ended = READINESS in self._ended
             over = self._over()
-            if (standing := self._standing) is not None:
-                self._notify_ready(standing)
-                if standing.complete:
-                    return standing
-                awaited = [*(self._plan.consensus[x] for x in standing.silent), *standing.loading]
+            if (readiness := self._readiness) is not None:
+                self._notify_ready(readiness)
+                if readiness.complete:
+                    return readiness
+                awaited = [*(self._plan.consensus[x] for x in readiness.silent), *readiness.loading]
                 gone = [label for label in awaited if label in self._ended]
-                in_vain = bool(standing.leader) and gone == awaited
+                in_vain = bool(readiness.leader) and gone == awaited
                 late_at = late_at or time.monotonic() + self._ready_timeout
                 if time.monotonic() > late_at or (gone and (in_vain or over)):
                     late_at += self._ready_timeout
-                    if (why := self._why_late(standing, gone)) != said:
+                    if (why := self._why_late(readiness, gone)) != said:
                         said = why
                         level: Level = 'warn' if why.startswith('no leader yet') else 'error'
                         self._console.say(why, level)
@@ -243,21 +243,21 @@ class SwarmRun:
             self._sleep()
         return None
 
-    def _why_late(self, standing: ReadinessState, gone: Sequence[str]) -> str:
+    def _why_late(self, readiness: ReadinessState, gone: Sequence[str]) -> str:
         """Describe which nodes are not ready, and why."""
-        heard = f'{len(standing.heard)} of {len(standing.heard + standing.silent)} robots heard'
+        heard = f'{len(readiness.heard)} of {len(readiness.heard + readiness.silent)} robots heard'
         if gone:
             have = 'has' if len(gone) == 1 else 'have'
             return f'not ready: {", ".join(gone)} {have} ended, for the reason above'
-        if standing.silent:
-            return f'not all ready: {heard}, silent: {", ".join(standing.silent)}'
-        if standing.astray:
-            astray = ', '.join(standing.astray)
+        if readiness.silent:
+            return f'not all ready: {heard}, silent: {", ".join(readiness.silent)}'
+        if readiness.astray:
+            astray = ', '.join(readiness.astray)
             return (
                 f'not all ready: the others have a leader, but not {astray}, for the reason above'
             )
-        if standing.loading and standing.leader:
-            return f'not all ready: no model loaded yet at {", ".join(standing.loading)}'
+        if readiness.loading and readiness.leader:
+            return f'not all ready: no model loaded yet at {", ".join(readiness.loading)}'
         where = 'do the others run on other machines?'
         if self._plan.radio:
             where = 'are some robots unreachable?'

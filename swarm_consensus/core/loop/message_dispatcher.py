@@ -136,7 +136,7 @@ class MessageDispatcher:
         self, receipt: Receipt[object], message: Presence, _: int, __: list[Output]
     ) -> None:
         if self._agreed is not None:
-            self._agreed.compare_state_hash(receipt.sender, message.standing)
+            self._agreed.compare_state_hash(receipt.sender, message.state_hash)
 
     def _on_raft(self, receipt: Receipt[object], message: Any, _: int, __: list[Output]) -> None:
         if message.sender == receipt.sender:

@@ -46,11 +46,11 @@ class Presence:
     Heartbeat message.
 
     :param probing: whether the sender is still checking that its name is free.
-    :param standing: hash of the state of the sender's AGREED subjects; 0 if there are none.
+    :param state_hash: hash of the state of the sender's AGREED subjects; 0 if there are none.
     """
 
     probing: bool
-    standing: int = 0
+    state_hash: int = 0
 
 
 @value
@@ -141,12 +141,12 @@ class NameClaim:
         self._probe_until_ns = now_ns + self._config.name_probe_ns
 
     def take_due_presence(
-        self, now_ns: int, standing: int, pressure: float, *, period_ns: int = 0
+        self, now_ns: int, state_hash: int, pressure: float, *, period_ns: int = 0
     ) -> Presence | None:
         """
         Return the heartbeat to send, if one is due.
 
-        :param standing: see `Presence`.
+        :param state_hash: see `Presence`.
         :param pressure: byte budget pressure, 0.0..1.0; it slows the heartbeats, but never enough
             for peers to time out.
         :param period_ns: the time until the next heartbeat, if it is not `presence_period`.
@@ -163,7 +163,7 @@ class NameClaim:
             if not self._take_probe_slot(period, now_ns):
                 return None
         self.presence_due_ns = now_ns + max(period, 1)
-        return Presence(self.probing, standing)
+        return Presence(self.probing, state_hash)
 
     def _take_probe_slot(self, period_ns: int, now_ns: int) -> bool:
         """Return whether a probe may be sent, given how many other robots are probing."""

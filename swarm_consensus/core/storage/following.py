@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.records import GENERATION_KEY, RECORDS_LOST_KEY, Record
-from swarm_consensus.core.storage.generation import GenerationRecord, Standing, stored_generation
+from swarm_consensus.core.storage.generation import (
+    GenerationRecord,
+    GenerationStatus,
+    stored_generation,
+)
 from swarm_consensus.core.storage.port import Recovered
 
 
@@ -14,7 +18,7 @@ def records_to_follow(recovered: Recovered) -> tuple[Record, ...]:
     A follower keeps all that is not in the log: shared state, stops, keys and agreements.
     """
     kept = stored_generation(recovered.records)
-    if kept.standing is not Standing.FOLLOWING:
+    if kept.status is not GenerationStatus.FOLLOWING:
         return ()
     return (
         *(record for record in recovered.records if record.key != GENERATION_KEY),

@@ -55,7 +55,7 @@ class Generation:
     survivors: tuple[str, ...] = ()
 
 
-class Standing(IntEnum):
+class GenerationStatus(IntEnum):
     """The relation of a robot to the generation in its record."""
 
     MEMBER = 0  # it takes part
@@ -69,12 +69,12 @@ class GenerationRecord:
     """The content of the record GENERATION_KEY."""
 
     generation: Generation = Generation()
-    standing: Standing = Standing.MEMBER
+    status: GenerationStatus = GenerationStatus.MEMBER
 
     @property
     def apart(self) -> bool:
         """Return whether the robot is isolated from all other robots."""
-        return self.standing is not Standing.MEMBER
+        return self.status is not GenerationStatus.MEMBER
 
     @property
     def mark(self) -> int:

@@ -77,8 +77,8 @@ class MergedRecords:
                     self._subjects[kept.subject] = replace(kept, missed=())
         image, _ = restored(records)
         if image is not None:
-            _join(self._shared, ReplicaState(image.standing.context, image.writes))
-            if self._newest is None or image.standing.level > self._newest.standing.level:
+            _join(self._shared, ReplicaState(image.metadata.context, image.writes))
+            if self._newest is None or image.metadata.level > self._newest.metadata.level:
                 self._newest = image
 
     def of(self, robot: str, own: Sequence[Record], incarnation: int) -> Iterator[Record]:
@@ -93,31 +93,31 @@ class MergedRecords:
         yield from (Record(kept.key, _AGREED.encode(kept)) for kept in self._subjects.values())
         yield from (record for record in own if record.key.startswith(_REQUESTS))
         if self._newest is not None:
-            nameless = replace(self._newest, standing=replace(self._newest.standing, own=()))
+            nameless = replace(self._newest, metadata=replace(self._newest.metadata, own=()))
             yield from self._replica(robot, restored(own)[0] or nameless, incarnation)
 
     def _replica(self, robot: str, image: Image, incarnation: int) -> list[Record]:
-        state, level = ReplicaState(image.standing.context, image.writes), self._level
+        state, level = ReplicaState(image.metadata.context, image.writes), self._level
         _join(state, self._shared)
         # The robot writes under a new name. It keeps the old ones to repeat writes that a
         # settlement has made void.
         name = replica_id(robot, level, incarnation, SystemRandom().getrandbits(63))
-        standing = ReplicaMetadata(
-            (*image.standing.own, Own(name, 0, 0)),
+        metadata = ReplicaMetadata(
+            (*image.metadata.own, Own(name, 0, 0)),
             state.context.level,
             *tabled(list(state.context.spans())),
-            image.standing.settlement,
+            image.metadata.settlement,
         )
         writes = tuple(((write[3], write[4]), write) for write in state.writes())
-        return records_of(ReplicaWrite(writes, standing))
+        return records_of(ReplicaWrite(writes, metadata))
 
     @property
     def _level(self) -> int:
-        return 0 if self._newest is None else self._newest.standing.level
+        return 0 if self._newest is None else self._newest.metadata.level
 
     def align(self, state: ReplicatedState) -> None:
         """Add to the state a settlement that was committed after the state was captured."""
-        settlement = None if self._newest is None else self._newest.standing.settlement
+        settlement = None if self._newest is None else self._newest.metadata.settlement
         if settlement is not None:
             item = state.keyvalue.get(SETTLED_KEY)
             # The version of the key must equal the level.

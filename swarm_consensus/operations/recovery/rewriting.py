@@ -15,7 +15,7 @@ from swarm_consensus.core.radio.wire.errors import MalformedError
 from swarm_consensus.core.storage.generation import (
     Generation,
     GenerationRecord,
-    Standing,
+    GenerationStatus,
     stored_generation,
 )
 from swarm_consensus.core.storage.port import Recovered, Storage
@@ -94,6 +94,6 @@ def join(
     records += added
     if stored.records_lost:
         records.append(Record(RECORDS_LOST_KEY, b''))
-    records.append(GenerationRecord(generation, Standing.JOINING).record())
+    records.append(GenerationRecord(generation, GenerationStatus.JOINING).record())
     incarnation = max(stored.incarnation + 1, now_ms)
     return place.renew(incarnation, f'{robot}:{incarnation}', records)

@@ -70,14 +70,14 @@ def contents(probe: SwarmProbe, robot: str) -> Contents:
         probe.wait_for(asked.done)
         answer = asked.result()
         assert answer.status == DECIDED, (robot, answer.reason)
-        found |= _standing(answer.items)
+        found |= _contents_of(answer.items)
         if answer.items:
             after = answer.items[-1].key
         more = answer.more
     return found
 
 
-def _standing(items: Sequence[Any]) -> Contents:
+def _contents_of(items: Sequence[Any]) -> Contents:
     return {
         (item.key, item.kind): (tuple(value.data.tobytes() for value in item.values), item.count)
         for item in items
@@ -127,8 +127,8 @@ def told_all_at(probe: SwarmProbe, robot: str, known: Contents) -> float:
             begun = deserialize_message(told[0], SharedEvent).sequence
             assert event.sequence == begun + read - 1, f'{robot}: an event was lost'
             stamp = event.stamp.sec + 1e-9 * event.stamp.nanosec
-            for key, standing in _standing(event.items).items():
-                if standing == known.get(key):
+            for key, content in _contents_of(event.items).items():
+                if content == known.get(key):
                     first.setdefault(key, stamp)
         return first.keys() == known.keys()
 

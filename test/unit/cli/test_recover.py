@@ -29,7 +29,7 @@ from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.generation import (
     Generation,
     GenerationRecord,
-    Standing,
+    GenerationStatus,
     stored_generation,
 )
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
@@ -185,7 +185,7 @@ def test_recover_aborts_if_the_robot_ran_during_the_prompt(machine, monkeypatch)
 
 
 def test_joining_fenced_robot_keeps_agreements_and_stops_and_drops_shared_state(machine):
-    fence = GenerationRecord(Generation(70, origin=3), Standing.FENCED)
+    fence = GenerationRecord(Generation(70, origin=3), GenerationStatus.FENCED)
     before = machine.store('r1', records=(*RECORDS, fence.record()))
     assert '--join 70' in machine.recover('--yes')[2]
     assert 'fenced by generation 70' in machine.recover('--yes', '--robot', 'r1', '--join', '7')[2]
@@ -194,7 +194,7 @@ def test_joining_fenced_robot_keeps_agreements_and_stops_and_drops_shared_state(
         assert code == 0 and expected in text
     after = machine.load('r1')
     assert after.hard_state.lost and not after.entries and after.incarnation > before.incarnation
-    joining = GenerationRecord(fence.generation, Standing.JOINING)
+    joining = GenerationRecord(fence.generation, GenerationStatus.JOINING)
     assert after.records == (joining.record(), RECORDS[0], RECORDS[2])
     assert machine.copies('r1') == [before]
 
@@ -202,7 +202,7 @@ def test_joining_fenced_robot_keeps_agreements_and_stops_and_drops_shared_state(
 @pytest.mark.slow
 @pytest.mark.parametrize('action', ['recover', 'join', 'follow'])
 def test_interrupted_recovery_loses_nothing_and_resumes_on_the_next_run(tmp_path, action):
-    following = GenerationRecord(Generation(70), Standing.FOLLOWING).record()
+    following = GenerationRecord(Generation(70), GenerationStatus.FOLLOWING).record()
 
     def act(machine):
         if action != 'follow':
@@ -235,7 +235,7 @@ def test_interrupted_recovery_loses_nothing_and_resumes_on_the_next_run(tmp_path
         assert finished or act(machine), step
         after = machine.load('r1')
         kept = stored_generation(after.records)
-        assert kept.generation.number and kept.standing is not Standing.FOLLOWING, step
+        assert kept.generation.number and kept.status is not GenerationStatus.FOLLOWING, step
         assert before.entries in [each.entries for each in machine.copies('r1')], step
         assert action == 'join' or set(RECORDS) < set(after.records), step
         if finished:

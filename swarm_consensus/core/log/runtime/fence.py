@@ -18,7 +18,7 @@ from swarm_consensus.core.health.finding_kinds import FENCED, OTHER_GENERATION, 
 from swarm_consensus.core.storage.generation import (
     Generation,
     GenerationRecord,
-    Standing,
+    GenerationStatus,
     join_command,
     stored_generation,
 )
@@ -104,8 +104,8 @@ class Fence(Feature):
     def _send_generation_news(self, header: FrameHeader, now_ns: int) -> None:
         kept = self._record
         mark = header.swarm ^ self._swarm
-        member = kept.standing is Standing.MEMBER
-        if not kept.generation.number or kept.standing is Standing.JOINING:
+        member = kept.status is GenerationStatus.MEMBER
+        if not kept.generation.number or kept.status is GenerationStatus.JOINING:
             return
         if mark in (kept.mark, kept.generation.number) or not is_valid_name(header.sender):
             return
@@ -155,8 +155,8 @@ class Fence(Feature):
 
     def _is_replaced_by(self, new: Generation) -> bool:
         own = self._record.generation
-        standing = self._record.standing
-        if standing is Standing.JOINING and new.number == own.number:
+        status = self._record.status
+        if status is GenerationStatus.JOINING and new.number == own.number:
             return True
         unused = not own.number and not self._core.raft.last_index
         return new.number > own.number and (new.origin == own.origin or unused)
@@ -166,27 +166,28 @@ class Fence(Feature):
     ) -> bool:
         new = news.generation
         kept = self._record
-        standing = self._standing_in(new)
+        status = self._status_in(new)
         # A fenced robot cannot know whether the generation still exists.
-        if standing is not Standing.FENCED and not news.member:
+        if status is not GenerationStatus.FENCED and not news.member:
             return False
         self._announced[sender] = new, now_ns
         witnesses = sum(generation == new for generation, _ in self._announced.values())
         if witnesses <= self._liars and new.number != kept.generation.number:
             return False
-        self._core.storage.write_records((GenerationRecord(new, standing).record(),))
-        if standing is not Standing.FENCED:
+        self._core.storage.write_records((GenerationRecord(new, status).record(),))
+        if status is not GenerationStatus.FENCED:
             outputs.append(Notice(f'this robot joins generation {new.number} of the swarm'))
         outputs.append(RestartRequired(self._core.boot.incarnation, ''))
         return True
 
-    def _standing_in(self, new: Generation) -> Standing:
-        """Return this robot's standing in a generation that replaces its own."""
+    def _status_in(self, new: Generation) -> GenerationStatus:
+        """Return this robot's status in a generation that replaces its own."""
         raft = self._core.raft
         kept = self._record
         robot = self._config.robot
-        if kept.standing is not Standing.MEMBER:
-            return Standing.MEMBER if kept.standing is Standing.JOINING else Standing.FENCED
+        if kept.status is not GenerationStatus.MEMBER:
+            is_joining = kept.status is GenerationStatus.JOINING
+            return GenerationStatus.MEMBER if is_joining else GenerationStatus.FENCED
         voters = (*raft.membership.voters, *raft.membership.outgoing)
         follows = not raft.last_index or (
             new.previous == kept.generation.number
@@ -194,7 +195,7 @@ class Fence(Feature):
             and (raft.last_term, raft.last_index) <= (new.last_term, new.last_index)
             and raft.commit_index <= new.last_index
         )
-        return Standing.FOLLOWING if follows else Standing.FENCED
+        return GenerationStatus.FOLLOWING if follows else GenerationStatus.FENCED
 
     # -- findings ----------------------------------------------------------------------------------
 
@@ -203,7 +204,7 @@ class Fence(Feature):
         """Return why this robot serves nothing, or None if it is a member."""
         number = self._record.generation.number
         robot = self._config.robot
-        if self._record.standing is Standing.FENCED:
+        if self._record.status is GenerationStatus.FENCED:
             return FENCED.finding(
                 f'the swarm was recovered without {robot} (generation {number}), so its data is '
                 'outdated and it serves nothing',
@@ -211,7 +212,7 @@ class Fence(Feature):
                 'and start it again',
                 Severity.ERROR,
             )
-        if self._record.standing is Standing.JOINING:
+        if self._record.status is GenerationStatus.JOINING:
             return FENCED.finding(
                 f'{robot} waits to join generation {number}, and has heard no robot of it',
                 'start a robot of that generation, or check the number',

@@ -50,7 +50,7 @@ class AgreedLevel(Feature):
         raise NotImplementedError
 
     @property
-    def standing_hash(self) -> int:
+    def state_hash(self) -> int:
         """Return the hash of this level's state, which heartbeats carry."""
         raise NotImplementedError
 
@@ -63,6 +63,6 @@ class AgreedLevel(Feature):
         """Retransmit the stalled agreements."""
         raise NotImplementedError
 
-    def compare_state_hash(self, peer: str, standing: int) -> None:
+    def compare_state_hash(self, peer: str, peer_hash: int) -> None:
         """Process the hash in a peer's heartbeat."""
         raise NotImplementedError

@@ -23,13 +23,13 @@ class Announcer:
         """Send the heartbeat, if it is due."""
         if now_ns < self._name_claim.presence_due_ns:
             return
-        standing = self._agreed.standing_hash if self._agreed else 0
+        state_hash = self._agreed.state_hash if self._agreed else 0
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         # On lossy links, the probes after each lost heartbeat would cost more than is saved.
         is_stretched = self._sender.overlay.is_crowded and not self._sender.links.is_very_lossy
         presence = self._name_claim.take_due_presence(
             now_ns,
-            standing,
+            state_hash,
             pressure,
             period_ns=crowded_heartbeat_ns(self._config) if is_stretched else 0,
         )

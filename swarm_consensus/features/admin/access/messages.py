@@ -13,7 +13,7 @@ from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.admin.access.history.messages import (
     CHANGES_MAX,
     KeyringChange,
-    KeyStanding,
+    KeyringStatus,
 )
 
 # The `key` with which `list_keys` reports more than the changes.
@@ -64,7 +64,7 @@ class KeyReport:
 
     :param count: number of changes; `changes` has the next ones that the caller lacks.
     :param holders: the members with a valid key.
-    :param robots: the standing of each live robot, including this one.
+    :param robots: the status of each live robot, including this one.
     :param absent: the robots with a valid key that are not alive.
     :param problems: why this robot may lack changes.
     """
@@ -73,7 +73,7 @@ class KeyReport:
     count: int
     changes: Annotated[tuple[KeyringChange, ...], Bounds(length_max=CHANGES_MAX)]
     holders: Annotated[tuple[KeyHolder, ...], _LONG] = ()
-    robots: Annotated[tuple[KeyStanding, ...], _LONG] = ()
+    robots: Annotated[tuple[KeyringStatus, ...], _LONG] = ()
     absent: Annotated[tuple[str, ...], _LONG] = ()
     voters: Annotated[tuple[str, ...], _LONG] = ()
     problems: tuple[Annotated[str, _LONG], ...] = ()

@@ -37,7 +37,7 @@ from swarm_consensus.features.admin.access.history.key_history import OVERTAKEN,
 from swarm_consensus.features.admin.access.history.messages import (
     KeyNews,
     KeyringChange,
-    KeyStanding,
+    KeyringStatus,
 )
 from swarm_consensus.features.admin.access.messages import (
     KeyAttestationRequest,
@@ -160,8 +160,8 @@ class AccessFeature(Feature):
         that could block the quorum anyway can cause this refusal.
         """
         voters, count = self._core.raft.membership.voters, self._history.count
-        standings = (self._gossip.standing(*boot) for boot in self._alive(now_ns).items())
-        ahead = sorted(x.robot for x in standings if x.count > count and x.robot in voters)
+        statuses = (self._gossip.status(*boot) for boot in self._alive(now_ns).items())
+        ahead = sorted(x.robot for x in statuses if x.count > count and x.robot in voters)
         if not ahead or len(voters) - len(ahead) >= majority(len(voters)):
             return ''
         return f'this robot lacks changes of keys; ask {ahead[0]}'
@@ -183,11 +183,11 @@ class AccessFeature(Feature):
         if not request.members:
             return report
         alive = self._alive(now_ns)
-        others = (self._gossip.standing(*boot) for boot in alive.items())
+        others = (self._gossip.status(*boot) for boot in alive.items())
         return replace(
             report,
             holders=tuple(history.keyring.holders.values()),
-            robots=(KeyStanding(robot, history.count), *others),
+            robots=(KeyringStatus(robot, history.count), *others),
             absent=tuple(sorted(self._robots.keys() - {robot, *alive})),
             voters=tuple(core.raft.membership.voters),
             problems=self._problems,
@@ -294,7 +294,7 @@ class AccessFeature(Feature):
     def _find_problems(self, alive: dict[str, int]) -> tuple[str, ...]:
         history, keys = self._history, self._core.credentials.keys
         found = [history.problem] if history.problem else []
-        if differing := [boot[0] for boot in alive.items() if self._gossip.standing(*boot).differs]:
+        if differing := [boot[0] for boot in alive.items() if self._gossip.status(*boot).differs]:
             found.append(f'the changes of keys differ from those of {", ".join(differing)}')
         if self._stored < history.count:
             found.append('the disk is full, so a change of keys is not stored yet')

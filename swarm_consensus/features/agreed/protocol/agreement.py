@@ -45,13 +45,13 @@ from swarm_consensus.features.agreed.protocol.effects import (
 from swarm_consensus.features.agreed.protocol.errors import AgreementInvariantError
 from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.protocol.messages import (
+    EpochsPage,
+    EpochsWanted,
     Message,
     OutcomeNotification,
     OutcomeWanted,
     Piece,
     PiecesWanted,
-    Standings,
-    StandingsWanted,
     Statement,
 )
 from swarm_consensus.features.agreed.protocol.opener import InstanceOpener
@@ -63,7 +63,7 @@ from swarm_consensus.features.agreed.protocol.statements import OwnStatements
 from swarm_consensus.features.agreed.protocol.subject import (
     SubjectEpochs,
     SubjectTable,
-    standing_hash,
+    subject_hash,
 )
 from swarm_consensus.features.agreed.protocol.subset import SubsetRules
 
@@ -78,7 +78,7 @@ class Agreement:
     :param serves: returns whether a subject uses this level; messages about other subjects are
         dropped.
     :ivar dropped: number of dropped messages, by reason.
-    :ivar standing_hash: hash of all subjects' settled epochs; robots with equal hashes have settled
+    :ivar state_hash: hash of all subjects' settled epochs; robots with equal hashes have settled
         the same ones.
     """
 
@@ -124,9 +124,9 @@ class Agreement:
         )
         # Instances that may have new statements or a result, by subject and epoch.
         self._touched = self._opener.restore(tuple(restored), self._now)
-        self.standing_hash = 0
+        self.state_hash = 0
         for record in self._subjects:
-            self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
+            self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
 
     # -- the steps of an epoch ---------------------------------------------------------------------
 
@@ -179,10 +179,10 @@ class Agreement:
         peer = self._indexes.get(sender)
         if peer is None or peer == self._me or peer in self._muted:
             self.dropped['MUTED' if peer in self._muted else 'STRANGER'] += 1
-        elif isinstance(message, Standings):
-            self._catch_up.on_standings(peer, message, self._now)
-        elif isinstance(message, StandingsWanted):
-            self._responder.on_standings_wanted(peer, message)
+        elif isinstance(message, EpochsPage):
+            self._catch_up.on_epochs_page(peer, message, self._now)
+        elif isinstance(message, EpochsWanted):
+            self._responder.on_epochs_wanted(peer, message)
         elif not self._serves(message.subject) and message.subject not in self._censuses:
             self.dropped['NOT_AGREED'] += 1
         elif isinstance(message, (Statement, Piece)):
@@ -312,8 +312,8 @@ class Agreement:
             and not self._catch_up.must_stay_silent(record.name, earlier)
         )
         before = record.settled
-        self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
-        self.standing_hash ^= standing_hash(record.name, epoch)
+        self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
+        self.state_hash ^= subject_hash(record.name, epoch)
         record.settle(epoch, outcome, (*record.recent, *recent))
         record.missed = tuple(
             earlier for earlier in (*record.missed, *missed) if earlier > epoch - self.config.window
@@ -407,7 +407,7 @@ class Agreement:
 
     def _forget(self, record: SubjectEpochs) -> None:
         """Delete a subject, in the same write as the census that removed it."""
-        self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
+        self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
         for epoch in record.live:
             self._running.remove(record.name, epoch)
         self._settled.discard(record)

@@ -1,12 +1,12 @@
 """
 Catching up on the epochs that were settled while a robot was absent.
 
-The robot requests the *standings* (each subject's current epoch) page by page, and then the
-outcomes of the subjects in which it is behind. It accepts an outcome that f + 1 robots report,
-since at least one of them is honest.
+The robot requests each subject's current epoch, page by page, and then the outcomes of the subjects
+in which it is behind. It accepts an outcome that f + 1 robots report, since at least one of them is
+honest.
 
 A robot that lost its state (its disk is new) counts as faulty in all instances that were in
-progress. It requests every robot's standings and stays silent until n - f have responded. It then
+progress. It requests every robot's epochs and stays silent until n - f have responded. It then
 stays silent only in the epochs they named, and takes part in newer ones.
 
 Any robot may falsely claim that this one is behind. Each robot's claims are therefore limited to a
@@ -22,11 +22,11 @@ from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.census import SHARDS, census_of, is_census
 from swarm_consensus.features.agreed.protocol.config import BACKOFF_MAX, AgreementConfig
 from swarm_consensus.features.agreed.protocol.messages import (
-    STANDINGS_MAX,
+    PAGE_ROWS_MAX,
+    EpochsPage,
+    EpochsWanted,
     OutcomeNotification,
     OutcomeWanted,
-    Standings,
-    StandingsWanted,
 )
 from swarm_consensus.features.agreed.protocol.responder import Post
 from swarm_consensus.features.agreed.protocol.subject import SubjectTable
@@ -35,13 +35,13 @@ from swarm_consensus.features.agreed.protocol.subject import SubjectTable
 # ones.
 ASKED_A_TICK_MAX = 16
 ASKED_TIMES_MAX = 8
-# Maximum open claims per robot; its next page of standings is requested only if the whole page
+# Maximum open claims per robot; its next page of epochs is requested only if the whole page
 # fits.
-CLAIMS_MAX = 2 * STANDINGS_MAX
+CLAIMS_MAX = 2 * PAGE_ROWS_MAX
 # Maximum size of the unconfirmed outcomes from one robot.
 TOLD_BYTES_MAX = 1 << 20
-# Number of standings requests to one robot before another is tried.
-STANDINGS_TIMES_MAX = 4
+# Number of page requests to one robot before another is tried.
+PAGE_REQUESTS_MAX = 4
 
 
 class _WantedOutcome:
@@ -70,8 +70,8 @@ class _WantedOutcome:
         self.times = 0
 
 
-class _StandingsRequest:
-    """A robot that was asked for its standings."""
+class _EpochsRequest:
+    """A robot that was asked for its epochs."""
 
     __slots__ = ('after', 'due', 'named', 'times')
 
@@ -123,7 +123,7 @@ class CatchUp:
         self._wanted: dict[str, _WantedOutcome] = {}
         self._claims: Counter[int] = Counter()
         self._report_bytes: Counter[int] = Counter()
-        self._asked: dict[int, _StandingsRequest] = {}
+        self._asked: dict[int, _EpochsRequest] = {}
         self._next = me
         self._answered: set[int] = set()
         # Last epoch, by subject, in which a robot that lost its state stays silent.
@@ -138,7 +138,7 @@ class CatchUp:
     def must_stay_silent(self, subject: str, epoch: int) -> bool:
         """Return whether this robot may have voted in an epoch before losing its state."""
         if self._silent_to and (census := census_of(subject)) in self._silent_to:
-            # Standings omit forgotten subjects; only the census tells which epochs those used.
+            # The pages omit forgotten subjects; only the census tells which epochs those used.
             if self._subjects.settled_epoch(census) < self._silent_to[census]:
                 return True
         return self.listening or epoch <= self._silent_to.get(subject, 0)
@@ -153,10 +153,10 @@ class CatchUp:
                 del self._silent_to[name]
         return bool(self._silent_to)
 
-    # -- standings ------------------------------------------------------------------------------
+    # -- epochs ---------------------------------------------------------------------------------
 
     def request_settled_epochs(self, now: int) -> None:
-        """Request standings from f + 1 robots, or from all if this one lost its state."""
+        """Request the epochs from f + 1 robots, or from all if this one lost its state."""
         self._answered.clear()
         wanted = len(self._others) if self.listening else self._thresholds.one_honest
         for _ in range(min(wanted, len(self._others))):
@@ -166,21 +166,21 @@ class CatchUp:
         for _ in self._others:
             self._next = (self._next + 1) % len(self._robots)
             if self._next in self._others and self._next not in self._asked:
-                self._asked[self._next] = _StandingsRequest(now)
+                self._asked[self._next] = _EpochsRequest(now)
                 return
 
-    def on_standings(self, peer: int, page: Standings, now: int) -> None:
-        """Process a requested page of a robot's standings."""
+    def on_epochs_page(self, peer: int, page: EpochsPage, now: int) -> None:
+        """Process a requested page of a robot's epochs."""
         asked = self._asked.get(peer)
         if asked is None or page.after != asked.after:
             return
-        asked.named += len(page.standings)
+        asked.named += len(page.epochs)
         if asked.named > self._config.subjects_max + SHARDS * len(self._config.roots):
             # No honest robot has this many subjects, and paging might never finish. Discard the
             # response.
             del self._asked[peer]
             return
-        for name, settled, newest in page.standings:
+        for name, settled, newest in page.epochs:
             if settled > self._subjects.settled_epoch(name):
                 self._want_outcome(peer, name, settled, now)
             if self.listening:
@@ -193,8 +193,8 @@ class CatchUp:
                     # The peers will settle this epoch without this robot, and none will send a
                     # claim.
                     self._want_outcome(self._me, name, newest, now + self._config.resend_ticks)
-        if page.more and page.standings and page.standings[-1][0] > asked.after:
-            asked.after = page.standings[-1][0]
+        if page.more and page.epochs and page.epochs[-1][0] > asked.after:
+            asked.after = page.epochs[-1][0]
             asked.due = now
             asked.times = 0
             return
@@ -287,16 +287,16 @@ class CatchUp:
     def tick(self, now: int) -> None:
         """Retry the unanswered requests."""
         for peer, asked in tuple(self._asked.items()):
-            if now < asked.due or self._claims[peer] + STANDINGS_MAX > CLAIMS_MAX:
+            if now < asked.due or self._claims[peer] + PAGE_ROWS_MAX > CLAIMS_MAX:
                 continue
-            if asked.times >= STANDINGS_TIMES_MAX and not self.listening:
+            if asked.times >= PAGE_REQUESTS_MAX and not self.listening:
                 del self._asked[peer]
                 if len(self._answered) + len(self._asked) < self._thresholds.one_honest:
                     self._ask_next_peer(now)
                 continue
             asked.due = now + self._backoff_ticks(asked.times)
             asked.times += 1
-            self._post((self._robots[peer],), StandingsWanted(asked.after))
+            self._post((self._robots[peer],), EpochsWanted(asked.after))
         count = 0
         for name, wanted in tuple(self._wanted.items()):
             if now < wanted.due:

@@ -24,7 +24,7 @@ from swarm_consensus.core.base.values import value
 
 SHARDS = 64
 LIFE_SHIFT = 32
-# No subject starts with this character, and it sorts last. A robot that pages through standings
+# No subject starts with this character, and it sorts last. A robot that pages through epochs
 # therefore sees either a subject or the census that removed it.
 _MARK = '~'
 _NUMBER = Struct('>I')

@@ -23,7 +23,7 @@ ROUNDS_MAX = 10_000
 PIECES_MAX = 256
 SHARE_BYTES_MAX = 128
 RECENT_MAX = 16
-STANDINGS_MAX = 64
+PAGE_ROWS_MAX = 64
 
 _DIGEST = Bounds(length_max=DIGEST_BYTES)
 _MASK = Bounds(length_max=ROBOTS_MAX // 8)
@@ -151,7 +151,7 @@ class OutcomeNotification:
 
 
 @value
-class StandingsWanted:
+class EpochsWanted:
     """
     Request from a returning robot for a page of settled and running subjects.
 
@@ -162,11 +162,11 @@ class StandingsWanted:
 
 
 # (subject, newest settled epoch, newest running or settled epoch)
-Standing = tuple[str, int, int]
+EpochsRow = tuple[str, int, int]
 
 
 @value
-class Standings:
+class EpochsPage:
     """
     A page of settled and running subjects.
 
@@ -175,22 +175,22 @@ class Standings:
     """
 
     after: str
-    standings: Annotated[tuple[Standing, ...], Bounds(length_max=STANDINGS_MAX)]
+    epochs: Annotated[tuple[EpochsRow, ...], Bounds(length_max=PAGE_ROWS_MAX)]
     more: bool
 
 
 # Messages within one instance; the other types are for catching up.
 InstanceMessage = Piece | PiecesWanted | Statement
 
-Message = InstanceMessage | OutcomeWanted | OutcomeNotification | StandingsWanted | Standings
+Message = InstanceMessage | OutcomeWanted | OutcomeNotification | EpochsWanted | EpochsPage
 MESSAGE_TYPES = (
     Piece,
     PiecesWanted,
     Statement,
     OutcomeWanted,
     OutcomeNotification,
-    StandingsWanted,
-    Standings,
+    EpochsWanted,
+    EpochsPage,
 )
 
 

@@ -12,14 +12,14 @@ from collections.abc import Callable, Iterable
 
 from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.protocol.messages import (
-    STANDINGS_MAX,
+    PAGE_ROWS_MAX,
+    EpochsPage,
+    EpochsWanted,
     Message,
     OutcomeNotification,
     OutcomeWanted,
     Piece,
     PiecesWanted,
-    Standings,
-    StandingsWanted,
     Statement,
 )
 from swarm_consensus.features.agreed.protocol.pending import PendingEffects
@@ -74,16 +74,14 @@ class CatchUpResponder:
                 return
             self._post((self._robots[peer],), piece)
 
-    def on_standings_wanted(self, peer: int, wanted: StandingsWanted) -> None:
-        """Send a robot the requested page of standings, at most one per tick."""
+    def on_epochs_wanted(self, peer: int, wanted: EpochsWanted) -> None:
+        """Send a robot the requested page of epochs, at most one per tick."""
         if peer in self._paged:
             return
         self._paged.add(peer)
-        page, more = self._subjects.page(wanted.after, STANDINGS_MAX)
-        standings = tuple(
-            (record.name, record.outcome_epoch, record.newest_epoch) for record in page
-        )
-        self._post((self._robots[peer],), Standings(wanted.after, standings, more))
+        page, more = self._subjects.page(wanted.after, PAGE_ROWS_MAX)
+        epochs = tuple((record.name, record.outcome_epoch, record.newest_epoch) for record in page)
+        self._post((self._robots[peer],), EpochsPage(wanted.after, epochs, more))
 
     def send_outcome(self, peer: int, record: SubjectEpochs, now: int) -> None:
         """Send a subject's latest outcome to a lagging robot."""

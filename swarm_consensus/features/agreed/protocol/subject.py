@@ -19,7 +19,7 @@ from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.protocol.messages import RECENT_MAX
 
 
-def standing_hash(subject: str, epoch: int) -> int:
+def subject_hash(subject: str, epoch: int) -> int:
     """
     Return a hash of a subject's state, below 2^63; 0 if no epoch is settled.
 

@@ -26,7 +26,7 @@ from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.effects import Contradiction
 from swarm_consensus.features.agreed.protocol.messages import Piece, Statement
 from swarm_consensus.features.agreed.protocol.slots import contradiction
-from swarm_consensus.features.agreed.protocol.subject import standing_hash
+from swarm_consensus.features.agreed.protocol.subject import subject_hash
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
 KEY = 'accused/'
@@ -75,9 +75,9 @@ class Accusations:
         return tuple(self._proofs[robot] for robot in self.accused)
 
     @property
-    def standing_hash(self) -> int:
+    def state_hash(self) -> int:
         """Return a hash of the accused robots, computed as for subjects."""
-        return reduce(xor, (standing_hash(f'{KEY}{robot}', 1) for robot in self._proofs), 0)
+        return reduce(xor, (subject_hash(f'{KEY}{robot}', 1) for robot in self._proofs), 0)
 
     @property
     def accused(self) -> tuple[str, ...]:

@@ -194,9 +194,9 @@ class AgreedFeature(AgreedLevel):
         return self.agreement.is_idle and not self.subjects.open
 
     @property
-    def standing_hash(self) -> int:
+    def state_hash(self) -> int:
         """Return a hash of the state on which the robots converge at this level."""
-        return self.agreement.standing_hash ^ self.accusations.standing_hash
+        return self.agreement.state_hash ^ self.accusations.state_hash
 
     def dropped(self) -> dict[str, int]:
         """Return the number of dropped messages by reason."""
@@ -241,7 +241,7 @@ class AgreedFeature(AgreedLevel):
         """
         return self._sender.has_backlog(TrafficClass.AGREEMENT)
 
-    def compare_state_hash(self, peer: str, standing: int) -> None:
+    def compare_state_hash(self, peer: str, peer_hash: int) -> None:
         """
         Compare the state hash in a peer's heartbeat with ours.
 
@@ -251,7 +251,7 @@ class AgreedFeature(AgreedLevel):
         """
         if not self.used:
             return
-        if standing == self.standing_hash:
+        if peer_hash == self.state_hash:
             self._differing.pop(peer, None)
             return
         differing = self._differing.setdefault(peer, _Differing())

@@ -240,7 +240,7 @@ class Pacer:
         return is_admitted
 
     def admit_resync(self) -> bool:
-        """Return whether this robot may ask its peers for their standings now."""
+        """Return whether this robot may ask its peers for their epochs now."""
         now_ns = self._sender.now_ns
         if self.is_on and self._agreement.running_count and now_ns - self._resynced_ns < RESYNC_NS:
             return False

@@ -70,7 +70,7 @@ class ReplicaWrite:
     """
 
     writes: tuple[tuple[Dot, Write | None], ...]
-    standing: ReplicaMetadata
+    metadata: ReplicaMetadata
 
 
 @value
@@ -109,5 +109,5 @@ class ReplicaEffects:
 class Image:
     """A replica's stored state at shutdown: its `ReplicaMetadata` and its live writes."""
 
-    standing: ReplicaMetadata
+    metadata: ReplicaMetadata
     writes: tuple[Write, ...]

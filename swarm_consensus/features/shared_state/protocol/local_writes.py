@@ -65,8 +65,8 @@ class LocalWrites(ABC):
             self.state = ReplicaState()
             self._own: dict[str, Own] = {}
         else:
-            self.state = ReplicaState(image.standing.context, image.writes)
-            self._own = {own.name: own for own in image.standing.own}
+            self.state = ReplicaState(image.metadata.context, image.writes)
+            self._own = {own.name: own for own in image.metadata.own}
         # An abandoned name is never reused, even if its successor is settled.
         self._taken_name = next(reversed(self._own), '')
         # Peers that may have seen dots under an earlier boot's name that this store lacks.

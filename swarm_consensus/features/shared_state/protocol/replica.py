@@ -60,13 +60,13 @@ class Replica(LocalWrites):
     ) -> None:
         super().__init__(config, boot, random, image)
         self.dropped: Counter[str] = Counter()
-        self._settlement = None if image is None else image.standing.settlement
+        self._settlement = None if image is None else image.metadata.settlement
         self._next_settlement: Settlement | None = None
         self._lost: list[Write] = []
         self._void: list[Write] = []
         # Unpersisted changes and their flush deadline; local writes are persisted before sending.
         self._unkept: dict[Dot, Write | None] = {}
-        self._standing_changed = False
+        self._metadata_changed = False
         self._flush_tick: int | None = None
         self._must_keep = False
         self._ticks = 0
@@ -105,7 +105,7 @@ class Replica(LocalWrites):
 
     def _changed_here(self) -> None:
         """Mark the state to be persisted before sending, and schedule a digest."""
-        self._must_keep = self._standing_changed = True
+        self._must_keep = self._metadata_changed = True
         self._peers.changed()
 
     # -- peers -------------------------------------------------------------------------------------
@@ -177,7 +177,7 @@ class Replica(LocalWrites):
         heard = min(own.last, max(own.heard, sequence))
         if heard != own.heard:
             self._own[name] = Own(name, own.last, heard)
-            self._standing_changed = True
+            self._metadata_changed = True
 
     def _join(self, delta: Delta, now_ms: int) -> None:
         config, state = self.config, self.state
@@ -203,7 +203,7 @@ class Replica(LocalWrites):
 
     def _grown(self) -> None:
         """Schedule a deferred flush after receiving remote changes."""
-        self._standing_changed = True
+        self._metadata_changed = True
         if self._flush_tick is None:
             self._flush_tick = self._ticks + self.config.flush_ticks
         self._peers.changed()
@@ -325,13 +325,13 @@ class Replica(LocalWrites):
     def _take_keep(self) -> ReplicaWrite | None:
         self._flush_tick = None
         self._must_keep = False
-        if not self._unkept and not self._standing_changed:
+        if not self._unkept and not self._metadata_changed:
             return None
-        self._standing_changed = False
+        self._metadata_changed = False
         unkept, self._unkept = self._unkept, {}
-        return ReplicaWrite(tuple(unkept.items()), self._standing())
+        return ReplicaWrite(tuple(unkept.items()), self._metadata())
 
-    def _standing(self) -> ReplicaMetadata:
+    def _metadata(self) -> ReplicaMetadata:
         context: Context = self.state.context
         writers, spans = tabled(list(context.spans()))
         return ReplicaMetadata(
@@ -340,7 +340,7 @@ class Replica(LocalWrites):
 
     def image(self) -> Image:
         """Return the replica's complete persistent state."""
-        return Image(self._standing(), tuple(self.state.writes()))
+        return Image(self._metadata(), tuple(self.state.writes()))
 
 
 def _age(write: Write) -> tuple[int, int, str, int]:

@@ -26,7 +26,7 @@ from swarm_consensus.features.shared_state.protocol.kinds import KEY_CHARACTERS_
 from swarm_consensus.features.shared_state.protocol.settlement import Settlement
 from swarm_consensus.features.shared_state.runtime.requests import RecentRequests
 
-STANDING_KEY = 'shared'
+METADATA_KEY = 'shared'
 _PREFIX = 'shared/'
 
 
@@ -42,7 +42,7 @@ class KeptWrite:
 
 
 _WRITES: Codec[KeptWrite] = record_codec(MANIFEST, _PREFIX)
-_STANDINGS: Codec[ReplicaMetadata] = record_codec(MANIFEST, STANDING_KEY)
+_METADATA: Codec[ReplicaMetadata] = record_codec(MANIFEST, METADATA_KEY)
 # Stored in the committed key-value store, so its number and fields never change.
 SETTLEMENTS: Codec[Settlement] = Codec({1: Settlement})
 
@@ -58,7 +58,7 @@ def records_of(keep: ReplicaWrite) -> list[Record]:
         )
         for (writer, sequence), write in keep.writes
     ]
-    records.append(Record(STANDING_KEY, _STANDINGS.encode(keep.standing)))
+    records.append(Record(METADATA_KEY, _METADATA.encode(keep.metadata)))
     return records
 
 
@@ -70,13 +70,13 @@ def restored(records: Iterable[Record]) -> tuple[Image | None, RecentRequests]:
     """
     writes: list[Record] = []
     requests: list[Record] = []
-    standing: ReplicaMetadata | None = None
+    metadata: ReplicaMetadata | None = None
     for record in MANIFEST.own_records(records):
-        if record.data is not None and record.key == STANDING_KEY:
-            standing = _STANDINGS.decode(record.data)
+        if record.data is not None and record.key == METADATA_KEY:
+            metadata = _METADATA.decode(record.data)
         else:
             (writes if record.key.startswith(_PREFIX) else requests).append(record)
-    image = None if standing is None else Image(standing, _writes_in(writes))
+    image = None if metadata is None else Image(metadata, _writes_in(writes))
     return image, RecentRequests(requests)
 
 

@@ -190,7 +190,7 @@ def test_restore_assigns_new_incarnations_and_writer_ids_and_drops_votes(tmp_pat
     found = stored(tmp_path, 'r1')
     assert found.hard_state.vote == '' and found.incarnation > old.status('r1').status.incarnation
     assert not any(record.key.startswith(('said/', 'input/')) for record in found.records)
-    assert restored(found.records)[0].standing.own[-1] not in restored(before)[0].standing.own
+    assert restored(found.records)[0].metadata.own[-1] not in restored(before)[0].metadata.own
     key = new.read('r3', 'goal', linearizable=False)
     new.run(0.1)
     (decision,) = new.response(key, DecisionReadResponse).decisions

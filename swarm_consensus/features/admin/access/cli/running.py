@@ -19,7 +19,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.admin.access.cli.key_directory import compare_with_file, save_changes
 from swarm_consensus.features.admin.access.history.changes import describe, digest, signed
 from swarm_consensus.features.admin.access.history.key_history import KeyHistory
-from swarm_consensus.features.admin.access.history.messages import KeyringChange, KeyStanding
+from swarm_consensus.features.admin.access.history.messages import KeyringChange, KeyringStatus
 from swarm_consensus.features.admin.access.messages import KeyReport
 
 if TYPE_CHECKING:
@@ -123,8 +123,8 @@ async def _change(
         return await _await_confirmations(client, report, change.number, timeout)
     robots = [each.robot for each in report.robots]
     await _wait(lambda: holders.issuperset(robots), CONFIRM_S)
-    standings = tuple(KeyStanding(x, change.number if x in holders else -1) for x in robots)
-    return _print_confirmations(replace(report, robots=standings), change.number)
+    statuses = tuple(KeyringStatus(x, change.number if x in holders else -1) for x in robots)
+    return _print_confirmations(replace(report, robots=statuses), change.number)
 
 
 async def _repeat_lost_changes(

@@ -17,7 +17,7 @@ from swarm_consensus.features.admin.access.history.messages import (
     ASKED_MAX,
     KeyNews,
     KeyringChange,
-    KeyStanding,
+    KeyringStatus,
 )
 
 # A robot is asked every ASK_NS at first. After EAGER_NS it is probably out of range, or of a
@@ -61,13 +61,13 @@ class KeyGossip:
         due_ns = 0 if self._answer else min(map(self._ask_ns, self._asked), default=None)
         return None if due_ns is None else max(due_ns, self._quiet_until_ns)
 
-    def standing(self, robot: str, incarnation: int) -> KeyStanding:
+    def status(self, robot: str, incarnation: int) -> KeyringStatus:
         """Return what one boot of a robot has said."""
         boot, count, head = self._told.get(robot, (-1, 0, b''))
         if boot != incarnation:
-            return KeyStanding(robot)
+            return KeyringStatus(robot)
         history = self._history
-        return KeyStanding(
+        return KeyringStatus(
             robot, count, count <= history.count and not history.contains(count, head)
         )
 
@@ -138,7 +138,7 @@ class KeyGossip:
             return []
         if changed:
             self._announced, self._asked = history.count, {}
-        counts = {boot: self.standing(*boot).count for boot in alive.items()}
+        counts = {boot: self.status(*boot).count for boot in alive.items()}
         self._asked = {
             boot: self._asked.get(boot, (now_ns, now_ns - SELDOM_NS))
             for boot, count in counts.items()

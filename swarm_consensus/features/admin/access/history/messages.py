@@ -56,7 +56,7 @@ class KeyNews:
 
 
 @value
-class KeyStanding:
+class KeyringStatus:
     """
     What a robot has said about its history.
 

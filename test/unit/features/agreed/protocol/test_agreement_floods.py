@@ -12,14 +12,14 @@ from swarm_consensus.features.agreed.protocol.broadcast import digest, root_of
 from swarm_consensus.features.agreed.protocol.catch_up import CLAIMS_MAX, TOLD_BYTES_MAX
 from swarm_consensus.features.agreed.protocol.instance import EVIDENCE_MAX
 from swarm_consensus.features.agreed.protocol.messages import (
-    STANDINGS_MAX,
+    PAGE_ROWS_MAX,
+    EpochsPage,
+    EpochsWanted,
     Message,
     OutcomeNotification,
     OutcomeWanted,
     Piece,
     PiecesWanted,
-    Standings,
-    StandingsWanted,
     Statement,
     StatementKind,
 )
@@ -88,7 +88,7 @@ class Flood:
     def message(self) -> Message:
         subject, epoch, random = self.subject(), self.epoch(), self.random
         recent = ((max(epoch - 1, 1), digest(b'lie')), (epoch, digest(b'lie')))
-        names = tuple(sorted(f'y{random.randrange(10**6)}' for _ in range(STANDINGS_MAX)))
+        names = tuple(sorted(f'y{random.randrange(10**6)}' for _ in range(PAGE_ROWS_MAX)))
         return random.choice(
             (
                 self.statement(),
@@ -97,8 +97,8 @@ class Flood:
                 PiecesWanted(subject, epoch, self.place(), self.root(), ()),
                 OutcomeWanted(subject, 0),
                 OutcomeNotification(subject, recent, b'lie'),
-                StandingsWanted(random.choice(('', 'a', 'x'))),
-                Standings('', tuple((name, epoch, epoch + 3) for name in names), True),
+                EpochsWanted(random.choice(('', 'a', 'x'))),
+                EpochsPage('', tuple((name, epoch, epoch + 3) for name in names), True),
             )
         )
 
@@ -182,7 +182,7 @@ def test_responses_to_request_flood_are_rate_limited() -> None:
         robot.up.tick()
         for number in range(100):
             robot.up.receive('r03', OutcomeWanted(f's{number % 20}', 0))
-            robot.up.receive('r03', StandingsWanted(''))
+            robot.up.receive('r03', EpochsWanted(''))
             robot.up.receive('r03', Statement('s1', 1, True))
             robot.up.receive('r03', Statement('a', 1, True))
             robot.up.receive('r03', PiecesWanted('a', 1, 0, root, ()))
@@ -193,7 +193,7 @@ def test_responses_to_request_flood_are_rate_limited() -> None:
             len(each.outcome) for each in sends if isinstance(each, OutcomeNotification)
         )
         pieces += sum(len(each.data) for each in sends if isinstance(each, Piece))
-        pages += sum(isinstance(each, Standings) for each in sends)
+        pages += sum(isinstance(each, EpochsPage) for each in sends)
         statements += sum(isinstance(each, Statement) for each in sends)
     assert 0 < outcomes + pieces <= ticks * (BYTES_PER_TICK + 30_000)
     # Resending the same outcome is rate-limited.

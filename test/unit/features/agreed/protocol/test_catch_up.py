@@ -10,12 +10,12 @@ from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.catch_up import CLAIMS_MAX
 from swarm_consensus.features.agreed.protocol.effects import SubjectKept
 from swarm_consensus.features.agreed.protocol.messages import (
-    STANDINGS_MAX,
+    PAGE_ROWS_MAX,
+    EpochsPage,
+    EpochsWanted,
     Message,
     OutcomeNotification,
     Piece,
-    Standings,
-    StandingsWanted,
     Statement,
     StatementKind,
 )
@@ -144,7 +144,7 @@ def test_outcome_claimed_by_only_f_liars_is_rejected(seed: int) -> None:
             recent = tuple((each, digest(b'lie')) for each in range(max(1, epoch - 3), epoch + 1))
             subject = swarm.random.choice('abcx')
             swarm.post(name, (), OutcomeNotification(subject, recent, b'lie'))
-            page = Standings('', tuple((each, epoch, epoch) for each in 'abcx'), False)
+            page = EpochsPage('', tuple((each, epoch, epoch) for each in 'abcx'), False)
             swarm.post(name, (), page)
             far = Statement(swarm.random.choice('ab'), epoch, True, settled=digest(b'lie'))
             swarm.post(name, (), far)
@@ -201,9 +201,9 @@ def test_endless_catch_up_pages_do_not_block_recovery() -> None:
     names = iter(range(10**6, 10**7))
 
     def page(sender: str, message: Message) -> None:
-        if isinstance(message, StandingsWanted):
-            standings = tuple((f'x{next(names)}', 7, 9) for _ in range(STANDINGS_MAX))
-            swarm.post('r06', (sender,), Standings(message.after, standings, True))
+        if isinstance(message, EpochsWanted):
+            epochs = tuple((f'x{next(names)}', 7, 9) for _ in range(PAGE_ROWS_MAX))
+            swarm.post('r06', (sender,), EpochsPage(message.after, epochs, True))
 
     swarm.ears['r06'] = page
     lost = swarm.lose_disk('r00')

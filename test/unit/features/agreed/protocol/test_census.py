@@ -99,7 +99,7 @@ class ForgetfulSwarm(Swarm):
             for robot in self.up:
                 robot.up.on_reconnected()
             self.settle_down()
-        assert len({robot.up.standing_hash for robot in self.up}) == 1, self.report()
+        assert len({robot.up.state_hash for robot in self.up}) == 1, self.report()
 
     def forget_all(self) -> None:
         for _ in range(KEEP_TICKS):

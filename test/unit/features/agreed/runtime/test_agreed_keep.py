@@ -106,7 +106,7 @@ def test_robot_that_was_off_forgets_and_can_reuse_the_name_at_once(reused: bool)
     assert decide(swarm, 'r4', 'goal/a', 'z') == (Status.DECIDED, 1 + reused)
     swarm.run(1.0)
     assert held(swarm, 'goal/b') == {NOTHING}
-    assert len({level(swarm, robot).standing_hash for robot in swarm.running}) == 1
+    assert len({level(swarm, robot).state_hash for robot in swarm.running}) == 1
 
 
 def test_reboots_do_not_restart_the_time() -> None:
@@ -203,7 +203,7 @@ def test_all_instances_are_forgotten_after_seeded_faults(seed: int) -> None:
 
     def is_empty() -> bool:
         is_busy = any(own.agreement.subject_count or not own.idle for own in levels)
-        return not is_busy and len({own.standing_hash for own in levels}) == 1
+        return not is_busy and len({own.state_hash for own in levels}) == 1
 
     swarm.run_until(is_empty, 40.0)
     assert not any(own.accusations.accused or own.subjects.decided for own in levels)

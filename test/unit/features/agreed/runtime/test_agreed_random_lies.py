@@ -14,11 +14,11 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.events import Misbehaved
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.messages import (
+    EpochsPage,
+    EpochsWanted,
     OutcomeNotification,
     OutcomeWanted,
     PiecesWanted,
-    Standings,
-    StandingsWanted,
     Statement,
     StatementKind,
     Vote,
@@ -56,8 +56,8 @@ class Lies:
                 PiecesWanted(subject, epoch, random.randrange(self._robots), bytes(32), ()),
                 OutcomeWanted(subject, epoch),
                 OutcomeNotification(subject, ((epoch + 10, digest(outcome)),), outcome),
-                StandingsWanted(''),
-                Standings('', ((subject, epoch + 1000, epoch + 2000),), random.random() < 0.5),
+                EpochsWanted(''),
+                EpochsPage('', ((subject, epoch + 1000, epoch + 2000),), random.random() < 0.5),
                 accusation(random.choice(frames), random.choice(frames)),
             ]
         )

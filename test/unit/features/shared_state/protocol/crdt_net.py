@@ -33,14 +33,14 @@ class Disk:
     """Persisted state of one robot."""
 
     def __init__(self) -> None:
-        self.standing: ReplicaMetadata | None = None
+        self.metadata: ReplicaMetadata | None = None
         self.writes: dict[Dot, Write] = {}
 
     def keep(self, effects: ReplicaEffects) -> None:
         """Make the batch durable."""
         if effects.keep is None:
             return
-        self.standing = effects.keep.standing
+        self.metadata = effects.keep.metadata
         for dot, write in effects.keep.writes:
             if write is None:
                 self.writes.pop(dot, None)
@@ -50,15 +50,15 @@ class Disk:
     def copy(self) -> Disk:
         """Return a copy of the disk, to serve as an old backup."""
         other = Disk()
-        other.standing, other.writes = self.standing, dict(self.writes)
+        other.metadata, other.writes = self.metadata, dict(self.writes)
         return other
 
     @property
     def image(self) -> Image | None:
         """Return the state image that a replica starts from."""
-        if self.standing is None:
+        if self.metadata is None:
             return None
-        return Image(self.standing, tuple(self.writes[dot] for dot in sorted(self.writes)))
+        return Image(self.metadata, tuple(self.writes[dot] for dot in sorted(self.writes)))
 
 
 class Net:
