@@ -54,7 +54,7 @@ DEVELOPER_EXTRAS = ('bench', 'docs', 'fuzz', 'scores', 'smoke', 'test', 'train')
 
 # For each library that users install, the tests below test/unit that run on its lower bound.
 LOWEST_TESTS: dict[str, tuple[str, ...]] = {
-    'aiohttp': ('views/http/test_server.py',),
+    'aiohttp': ('features/agents/test_endpoint.py', 'views/http/test_server.py'),
     'av': ('cli/feed/test_sources.py',),
     'confluent-kafka': ('features/event_log/client/test_kafka_topic.py',),
     'croniter': ('features/fleet/schedules/test_schedule_definition.py',),

@@ -114,6 +114,7 @@ _BUILD = (
 )
 
 _RUNTIME = (
+    'aiohttp >= 3.9',
     'cryptography >= 41.0',
     # Only for the example dds_member, and only where it has a wheel. Older versions fail on the
     # type descriptions of Fast DDS.
@@ -205,7 +206,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     # `network: {link: zenoh}`.
     'zenoh': (_ZENOH,),
     # Browser dashboard and robot recording. Only plotly's JavaScript file is used.
-    'view': ('aiohttp >= 3.9', 'mcap >= 1.5', 'plotly >= 7.1'),
+    'view': ('mcap >= 1.5', 'plotly >= 7.1'),
 }
 
 

@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 import json
+import os
+from pathlib import Path
 import re
 from typing import Any
 from urllib.parse import urlsplit, urlunsplit
+
+from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text
+from swarm_consensus.core.settings.problems import MachineError
 
 CHAT = '/chat/completions'
 # Request fields that the node sets itself and the user cannot override.
@@ -61,3 +67,32 @@ def variable_problem(name: str) -> str:
     if not name or _VARIABLE.fullmatch(name):
         return ''
     return 'must be the name of an environment variable, not the key itself'
+
+
+def read_key(variable: str, file: str, environment: Mapping[str, str] = os.environ) -> str:
+    """
+    Return the API key, or '' if none is configured.
+
+    :param variable: name of an environment variable; '' to use `file`.
+    :param file: path of a key file, or ''.
+    :raises ValueError: both are given.
+    :raises MachineError: the key is missing or invalid.
+    """
+    if variable and file:
+        raise ValueError('key_variable and key_file are both set: leave one of them out')
+    if not (variable or file):
+        return ''
+    parameter = 'key_file' if file else 'key_variable'
+    where = 'key_file' if file else 'the environment variable that key_variable names'
+    try:
+        key = decode_text(Path(file).read_bytes(), file) if file else environment.get(variable, '')
+    except NotUtf8Error as error:
+        raise MachineError(f'key_file {error}', parameter) from None
+    except OSError:
+        raise MachineError('key_file cannot be read', parameter) from None
+    key = key.strip()
+    if not key:
+        raise MachineError(f'{where} is empty: it must have the API key', parameter)
+    if not key.isascii() or not key.isprintable() or ' ' in key:
+        raise MachineError(f'{where} must contain only the API key', parameter)
+    return key

@@ -13,9 +13,9 @@ from typing import Any
 from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.problems import SwarmFileError
-from swarm_consensus.features.agents.judge.endpoint import read_key
 from swarm_consensus.features.agents.judge.endpoint_settings import (
     chat_url,
+    read_key,
     request_fields,
     variable_problem,
 )

@@ -12,9 +12,10 @@ import time
 
 import pytest
 
-from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint, read_key
+from swarm_consensus.features.agents.judge.endpoint import ChatEndpoint
 from swarm_consensus.features.agents.judge.endpoint_settings import (
     chat_url,
+    read_key,
     request_fields,
     variable_problem,
 )
@@ -22,6 +23,7 @@ from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
 from swarm_consensus.features.agents.judge.question import Case, LabelQuestion
 
 KEY = 'sk-very-secret'
+TRUNCATED = b'HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n{}'
 
 
 @contextmanager
@@ -141,6 +143,7 @@ def test_a_request_ends_when_the_node_stops() -> None:
         (response('400 No', b'{"error": "no logprobs"}'), "refuses: 400 'no logprobs'", True),
         (response('502 No', b'<html>\x00\xff' + b'x' * 9999), 'refuses: 502', False),
         (lambda connection: connection.sendall(b'SSH-2.0\r\n'), 'invalid HTTP response', False),
+        (lambda connection: connection.sendall(TRUNCATED), 'invalid HTTP response', False),
         (lambda connection: None, 'invalid HTTP response', False),
         (response('200 OK', b'x' * 4_000_001), 'more than 4000000 bytes', False),
     ],
