@@ -50,7 +50,7 @@ class Finding:
     fix: str = ''
     severity: Severity = Severity.WARNING
     robots: tuple[str, ...] = ()
-    # A recording compares the repr of outputs, which the fields above identify.
+    # A recording omits these fields; those above identify the finding.
     shared: bool = field(default=False, repr=False)
     event: int = field(default=0, repr=False)
     about: str = field(default='', repr=False)

@@ -8,6 +8,7 @@ from itertools import zip_longest
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.recording.rounded import RoundingFilter
 from swarm_consensus.core.loop.recording.tape import Sent
+from swarm_consensus.core.loop.recording.values import output_text
 
 # Stands for an output that only the other side has.
 _NO_OUTPUT = 'nothing more'
@@ -44,10 +45,12 @@ class Diverged(Exception):
 
 
 def compare_outputs(
-    recorded: Sequence[str], replayed: Sequence[str], rounding: RoundingFilter | None = None
+    recorded: Sequence[object], replayed: Sequence[object], rounding: RoundingFilter | None = None
 ) -> None:
-    """Raise `Diverged` at the first output that differs."""
-    for old, new in zip_longest(recorded, replayed, fillvalue=_NO_OUTPUT):
+    """Raise `Diverged` at the first serialized output that differs."""
+    # Unlike the values, their texts are equal for NaN, and differ for 0.0 and -0.0.
+    texts = map(output_text, recorded), map(output_text, replayed)
+    for old, new in zip_longest(*texts, fillvalue=_NO_OUTPUT):
         if old != new and not (rounding is not None and rounding.accepts(old, new)):
             raise Diverged('tells', old, new)
 

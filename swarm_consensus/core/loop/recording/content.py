@@ -6,18 +6,13 @@ Those types change between releases, and a recording of any release must stay re
 
 from __future__ import annotations
 
-import ast
 from collections.abc import Iterator, Sequence
-import re
 from typing import Any
 
 import msgspec
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.loop.recording.values import fields_of
-
-# Matches a string literal, which is left unchanged, or an Enum member with its name.
-_STRING_OR_MEMBER = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<\w+\.(\w+): \d+>""")
+from swarm_consensus.core.loop.recording.values import fields_of, parse_output_text
 
 
 @value
@@ -43,13 +38,13 @@ class RecordedStep:
     One step of a recorded robot. Its methods raise `ValueError` for invalid content.
 
     :param inputs: the serialized inputs.
-    :param outputs: the `repr` of each output.
+    :param outputs: the serialized outputs; their `repr` in releases up to 0.6.0.
     """
 
     robot: str
     incarnation: int
     inputs: Sequence[Any]
-    outputs: Sequence[str]
+    outputs: Sequence[Any]
 
     def input_fields(self, name: str) -> Iterator[Any]:
         """Yield the serialized fields of each input whose type has this name."""
@@ -57,37 +52,16 @@ class RecordedStep:
             if (fields := fields_of(item, name)) is not None:
                 yield fields
 
-    def output_fields(self, name: str, fields: Sequence[str]) -> Iterator[dict[str, Any]]:
-        """Yield the given fields of each output whose type has this name."""
+    def output_fields(self, *names: str) -> Iterator[Any]:
+        """Yield the serialized fields, by name, of each output whose type has one of the names."""
         for output in self.outputs:
-            if output.startswith(f'{name}('):
-                yield _literals(_parse(output), fields)
+            if isinstance(output, str) and output.partition('(')[0] in names:
+                output = parse_output_text(output)
+            for name in names:
+                if (fields := fields_of(output, name)) is not None:
+                    yield fields
 
     def decisions(self) -> Iterator[RecordedDecision]:
         """Yield the decisions that the robot published."""
-        for output in self.outputs:
-            if output.startswith(('DecisionMade(', 'DecisionRepeated(')):
-                (decision,) = _arguments(_parse(output), ['decision'])
-                fields = _literals(decision, ('subject', 'choice', 'level', 'status', 'index'))
-                yield msgspec.convert(fields, RecordedDecision)
-
-
-def _parse(output: str) -> ast.expr:
-    text = _STRING_OR_MEMBER.sub(lambda found: repr(found[1]) if found[1] else found[0], output)
-    try:
-        return ast.parse(text, mode='eval').body
-    # The parser reports excessive nesting as a MemoryError.
-    except (SyntaxError, MemoryError) as error:
-        raise ValueError(f'an output cannot be read: {error}') from None
-
-
-def _arguments(call: ast.expr, names: Sequence[str]) -> list[ast.expr]:
-    keywords = call.keywords if isinstance(call, ast.Call) else []
-    arguments = {keyword.arg: keyword.value for keyword in keywords}
-    if missing := [name for name in names if name not in arguments]:
-        raise ValueError(f'an output lacks the fields {", ".join(missing)}')
-    return [arguments[name] for name in names]
-
-
-def _literals(call: ast.expr, names: Sequence[str]) -> dict[str, Any]:
-    return dict(zip(names, map(ast.literal_eval, _arguments(call, names)), strict=True))
+        for fields in self.output_fields('DecisionMade', 'DecisionRepeated'):
+            yield msgspec.convert(fields_of(fields['decision'], 'Decision'), RecordedDecision)

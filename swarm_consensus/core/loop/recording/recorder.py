@@ -18,7 +18,7 @@ from swarm_consensus.core.loop.recording.journal import JournalWriter
 from swarm_consensus.core.loop.recording.origin import this_origin
 from swarm_consensus.core.loop.recording.rounded import this_platform
 from swarm_consensus.core.loop.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
-from swarm_consensus.core.loop.recording.values import ValueFormError, Values
+from swarm_consensus.core.loop.recording.values import ValueFormError, Values, serialize_output
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.loop.values.events import Input, Notice, Output
 from swarm_consensus.core.loop.values.ports import Clock, Transport
@@ -126,7 +126,7 @@ class RecordedRuntime:
             self._record_call(
                 RecordedCall.STEP,
                 lambda: [VALUES.serialize(item) for item in inputs],
-                lambda: [repr(output) for output in outputs],
+                lambda: serialize_output(outputs),
                 lambda: self._tape.slow,
                 lambda: self._tape.messages,
             )

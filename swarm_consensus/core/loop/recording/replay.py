@@ -29,6 +29,7 @@ from swarm_consensus.core.loop.recording.origin import RecordingOrigin, this_ori
 from swarm_consensus.core.loop.recording.recorder import FORMAT, VALUES, Make, RecordedCall
 from swarm_consensus.core.loop.recording.rounded import RoundingFilter, RoundingSummary
 from swarm_consensus.core.loop.recording.tape import Sent, sent
+from swarm_consensus.core.loop.recording.values import serialize_output
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.loop.values.events import Input, Output
 from swarm_consensus.core.radio.wire.codec import tapped_encoding
@@ -41,7 +42,7 @@ _INVALID = (ValueError, TypeError, LookupError, RecursionError, msgspec.MsgspecE
 _Taped = tuple[RecordedCall, list[int], list[int], list[Sent]]
 # The rest of a step: inputs, outputs, slow writes and messages with floats. Earlier releases lack
 # the last one or two.
-_STEP_PARTS = (list[Any], list[str], list[int], list[bytes])
+_STEP_PARTS = (list[Any], list[Any], list[int], list[bytes])
 
 
 @value
@@ -116,7 +117,7 @@ class _Call:
     full: list[int]
     frames: list[Sent]
     inputs: Sequence[Any] = ()
-    outputs: Sequence[str] = ()
+    outputs: Sequence[Any] = ()
     slow: Sequence[int] = ()
     messages: Sequence[bytes] = ()
 
@@ -365,7 +366,7 @@ def _run(
         ports.begin_call(call)
         with tapped_encoding(rounding.message) if rounding else nullcontext():
             outputs = _run_call(runtime, call.method, previous.method, inputs)
-        compare_outputs(call.outputs, [repr(output) for output in outputs], rounding)
+        compare_outputs(call.outputs, serialize_output(outputs), rounding)
         compare_frames(call.frames, ports.sent)
         ports.end_call()
         recording.collect(call)

@@ -2,19 +2,24 @@
 Converts runtime values to and from msgpack-compatible data, with types stored by name.
 
 Recordings are untrusted, so only types reachable from the runtime's own declarations are ever
-instantiated.
+instantiated. Outputs are never instantiated, and keep the names of their fields for other releases.
 """
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterable
 from dataclasses import fields, is_dataclass
 from enum import Enum
+from functools import cache
+import re
 from typing import Any, get_args, get_type_hints
 
 _TYPE = '='
 _FIELDS = 'f'
 _SET = 'frozenset'
+# Matches a string literal, which is left unchanged, or an Enum member with its name.
+_STRING_OR_MEMBER = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<\w+\.(\w+): \d+>""")
 
 
 class ValueFormError(ValueError):
@@ -42,6 +47,60 @@ def fields_of(data: Any, name: str) -> Any:
     if isinstance(data, dict) and str(data.get(_TYPE)).rpartition(':')[2] == name:
         return data.get(_FIELDS)
     return None
+
+
+def serialize_output(value: Any) -> Any:
+    """Return an output as plain data, without the fields that are declared with `repr=False`."""
+    cls = type(value)
+    if value is None or cls in (bool, float, bytes) or (cls is int and value.bit_length() < 64):
+        return value
+    if cls is str:
+        # A path may have surrogates, which msgpack cannot encode.
+        return value.encode(errors='backslashreplace').decode()
+    if isinstance(value, Enum):
+        return value.name
+    if isinstance(value, tuple | list | dict):
+        return list(map(serialize_output, value.items() if isinstance(value, dict) else value))
+    if not is_dataclass(cls):
+        return repr(value)
+    content = {name: serialize_output(getattr(value, name)) for name in _recorded_fields(cls)}
+    return {_TYPE: cls.__name__, _FIELDS: content}
+
+
+@cache
+def _recorded_fields(cls: Any) -> list[str]:
+    return [field.name for field in fields(cls) if field.repr]
+
+
+def output_text(data: Any) -> str:
+    """Format a serialized output like a `repr`."""
+    if isinstance(data, list):
+        return f'({", ".join(map(output_text, data))})'
+    if isinstance(data, dict) and isinstance(content := data.get(_FIELDS), dict):
+        arguments = ', '.join(f'{name}={output_text(item)}' for name, item in content.items())
+        return f'{data.get(_TYPE)}({arguments})'
+    return repr(data)
+
+
+def parse_output_text(text: str) -> Any:
+    """
+    Serialize an output that releases up to 0.6.0 recorded as its `repr`.
+
+    Only nested values, Enum members and constants are read; any other field becomes None.
+    """
+
+    def serialize(node: ast.expr) -> Any:
+        if isinstance(node, ast.Call):
+            content = {keyword.arg: serialize(keyword.value) for keyword in node.keywords}
+            return {_TYPE: ast.unparse(node.func), _FIELDS: content}
+        return node.value if isinstance(node, ast.Constant) else None
+
+    text = _STRING_OR_MEMBER.sub(lambda found: repr(found[1]) if found[1] else found[0], text)
+    try:
+        return serialize(ast.parse(text, mode='eval').body)
+    # The parser reports excessive nesting as a MemoryError.
+    except (SyntaxError, MemoryError) as error:
+        raise ValueFormError(f'an output cannot be read: {error}') from None
 
 
 class Values:

@@ -192,7 +192,7 @@ class RobotStatus:
     sight_problems: tuple[str, ...] = ()
     format: int = 1
     admission: str = ''
-    # A recording computes the repr of every output, and these fields would make it long.
+    # These fields would make a recording long; `repr=False` keeps them out of it.
     radio: RadioStatus | None = field(default=None, repr=False)
     limited: tuple[LimitedSender, ...] = field(default=(), repr=False)
     key_problems: tuple[str, ...] = field(default=(), repr=False)

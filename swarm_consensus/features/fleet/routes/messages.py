@@ -129,7 +129,7 @@ class RouteSearch(FeatureOutput):
 
     ticket: int
     query: RouteQuery
-    # Recordings hold the repr of each output.
+    # `repr=False` keeps these fields out of recordings.
     view: RouteView = field(repr=False)
     yaw: float = field(repr=False)
 

@@ -14,15 +14,13 @@ from swarm_consensus.features.mapping.objects.messages import ObjectPageNotifica
 from swarm_consensus.features.mapping.objects.runtime.labels import object_name
 from swarm_consensus.features.mapping.objects.runtime.pages import decode_page
 
-_PAGE_FIELDS = ('robot', 'incarnation', 'number', 'page')
-
 
 def pages_in(step: RecordedStep) -> Iterator[ObjectPageNotification]:
     """Yield the recorded robot's own pages of a step, and those that it received."""
     for fields in step.input_fields('ObjectPagesUpdate'):
         for number, page in msgspec.convert(fields[0], list[tuple[int, bytes]]):
             yield ObjectPageNotification(step.robot, step.incarnation, number, page)
-    for fields in step.output_fields('ObjectPageNotification', _PAGE_FIELDS):
+    for fields in step.output_fields('ObjectPageNotification'):
         yield msgspec.convert(fields, ObjectPageNotification)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+import dataclasses
 from dataclasses import replace
 from functools import partial
 import os
@@ -44,7 +45,7 @@ from swarm_consensus.core.loop.recording.recorder import (
     file_of,
 )
 from swarm_consensus.core.loop.recording.replay import RecordingHeader, ReplayResult, replay
-from swarm_consensus.core.loop.recording.values import ValueFormError, Values
+from swarm_consensus.core.loop.recording.values import ValueFormError, Values, serialize_output
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Input, Output
@@ -438,7 +439,7 @@ def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
         'print(len(found.decisions))\n'
     )
     here = Path(__file__).parent
-    support = here.parents[2] / 'support'
+    support = here.parents[3] / 'support'
     for seed in ('1', '2'):
         done = subprocess.run(
             [sys.executable, '-c', program, str(path), str(here), str(support)],
@@ -473,13 +474,18 @@ def changed(path: Path, change: Callable[[int, Any], Any]) -> Path:
     return other
 
 
+def decisions_in(outputs: list[Any]) -> list[dict[str, Any]]:
+    return [each['f']['decision']['f'] for each in outputs if each['='] == 'DecisionMade']
+
+
 @pytest.mark.slow
 def test_replay_reports_diverging_decision(studio: Studio) -> None:
     path = next(path for path in studio.configs if studio.replay(path).whole)
 
     def other_choice(_number: int, message: Any) -> Any:
-        if message[0] == 1:
-            message[5] = [text.replace("choice='cat'", "choice='dog'") for text in message[5]]
+        if message[0] == RecordedCall.STEP:
+            for decision in decisions_in(message[5]):
+                decision['choice'] = 'dog'
         return message
 
     found = replay(changed(path, other_choice), maker(studio.configs[path]))
@@ -539,7 +545,8 @@ def test_recording_of_other_code_is_read_but_not_run(short_recording, capsys, fi
             message[4] |= {field: '9.9', 'settings': {'tick': 'slow'}, 'restored': unknown}
         elif message[0] == RecordedCall.STEP:
             message[4].append(unknown)
-            message[5] = [text.replace('spread=', 'new=New(x=nan), spread=') for text in message[5]]
+            for decision in decisions_in(message[5]):
+                decision['new'] = unknown
         return message
 
     other = changed(path, of_other_code)
@@ -566,6 +573,9 @@ def test_recording_of_this_code_without_settings_is_invalid(short_recording, cap
         "DecisionMade(decision=Decision(subject='a', choice='b', level=1, status=1, index=0))",
         "DecisionMade(decision=Decision(subject=f(), choice='b', level='', status='', index=0))",
         "ObjectPageNotification(robot='r2', incarnation=1, number=0, page=None)",
+        {'=': 'DecisionMade', 'f': []},
+        {'=': 'DecisionMade', 'f': {}},
+        {'=': 'DecisionMade', 'f': {'decision': {'=': 'Decision', 'f': {'subject': 'a'}}}},
     ],
 )
 def test_unreadable_output_of_other_code_is_reported(short_recording, capsys, output) -> None:
@@ -580,14 +590,32 @@ def test_unreadable_output_of_other_code_is_reported(short_recording, capsys, ou
     assert 'is invalid' in capsys.readouterr().err
 
 
-def test_decisions_and_pages_of_this_code_are_found_by_their_recorded_names() -> None:
+def as_in_earlier_releases(output: Output) -> str:
+    return repr(output).replace('spread=', 'removed=Removed(x=nan, y=(-1,)), spread=')
+
+
+@pytest.mark.parametrize('stored', [serialize_output, as_in_earlier_releases])
+def test_decisions_and_pages_are_found_by_their_recorded_names(stored) -> None:
     decision = Decision('a', 1, 'b', b'', 1.0, Level.AGREED, Status.DECIDED, 0, 0, '', (), 0.0, '')
     received = ObjectPageNotification('r2', 4, 1, b'\'"<A.B: 1>\xff')
     outputs = DecisionMade(decision), received, DecisionRepeated(decision)
     own = VALUES.serialize(ObjectPagesUpdate(((0, b'own'),)))
-    step = RecordedStep('r1', 3, [own], [repr(output) for output in outputs])
+    step = RecordedStep('r1', 3, [own], [stored(output) for output in outputs])
     assert list(step.decisions()) == [RecordedDecision('a', 'b', 'AGREED', 'DECIDED', 0)] * 2
     assert list(pages_in(step)) == [ObjectPageNotification('r1', 3, 0, b'own'), received]
+
+
+def test_any_output_can_be_recorded_and_omits_its_hidden_fields() -> None:
+    @dataclasses.dataclass
+    class Odd:
+        items: object
+        hidden: bytes = dataclasses.field(default=b'secret', repr=False)
+
+    output = Odd(('\udcff', 1 << 70, {(1, 2): Level.FUSED}, Path('a')))
+    stored = msgspec.msgpack.decode(msgspec.msgpack.encode(serialize_output(output)))
+    assert stored == serialize_output(output)
+    items = ['\\udcff', str(1 << 70), [[[1, 2], 'FUSED']], "PosixPath('a')"]
+    assert stored == {'=': 'Odd', 'f': {'items': items}}
 
 
 def test_source_hash_covers_names_and_content_but_no_generated_files(tmp_path: Path) -> None:

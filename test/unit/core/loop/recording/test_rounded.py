@@ -18,6 +18,7 @@ from swarm_consensus.core.loop.recording.journal import JournalWriter, read_jour
 from swarm_consensus.core.loop.recording.recorder import RecordedCall
 from swarm_consensus.core.loop.recording.replay import replay
 from swarm_consensus.core.loop.recording.rounded import RoundingFilter, may_be_rounded
+from swarm_consensus.core.loop.recording.values import output_text
 from swarm_consensus.core.ros.node.recording import runtime_factory
 
 
@@ -69,7 +70,7 @@ def test_own_proposal_is_recognized_with_its_recorded_confidence(recordings, mon
     ]
     assert [result.divergence for result in results] == [None, None]
     assert any(
-        re.match(r'EvidenceNotification\(.*\bterm=[1-9].*\bexact=True', output)
+        re.match(r'EvidenceNotification\(.*\bterm=[1-9].*\bexact=True', output_text(output))
         for result in results
         for output in result.extracted
     )

@@ -5,6 +5,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.state.snapshots import restore_state
+from swarm_consensus.core.loop.recording.values import serialize_output
 from swarm_consensus.features.fleet.fleet_state.state import FleetState
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
@@ -23,7 +24,7 @@ def test_lagging_robot_catches_up_before_backup():
     restore_state(state, response.state)
     assert state.keyvalue.get('goal').value == b'dock'
     assert response.robots == swarm.robots
-    assert 'dock' not in repr(response), 'a recording stores the repr of each output'
+    assert 'dock' not in repr(serialize_output(response)), 'a recording omits the data'
 
 
 def test_backup_without_quorum_omits_replicated_state():
