@@ -17,7 +17,6 @@ from urllib.parse import urlsplit
 
 from swarm_consensus.core.client.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.client.cli.silence import warn_of_silence
-from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.value_check import check_value
 from swarm_consensus.views.http.public_address import public_address
 from swarm_consensus.views.http.settings import (
@@ -36,11 +35,6 @@ MANUAL = 'dashboard.md'
 
 PORT = 8420
 TOKEN_VARIABLE = 'SWARM_DASHBOARD_TOKEN'
-
-
-def aiohttp_hint() -> str:
-    """Return the message for a missing aiohttp."""
-    return f'the dashboard needs aiohttp: {install_command("aiohttp", "plotly")}'
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -134,11 +128,6 @@ def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
-    try:
-        import aiohttp  # noqa: F401
-    except ImportError:
-        print(aiohttp_hint(), file=sys.stderr)
-        return 2
     from swarm_consensus.views.live.access import AccessError, tls_context
 
     if bool(arguments.certificate) != bool(arguments.key):

@@ -69,11 +69,7 @@ def run(arguments: argparse.Namespace) -> int:
 
     programs = []
     if arguments.dashboard:
-        try:
-            command, address = dashboard_command(SWARM)
-        except ValueError as error:
-            print(error, file=sys.stderr)
-            return 2
+        command, address = dashboard_command(SWARM)
         programs.append(command)
         print(address, flush=True)
 

@@ -59,11 +59,7 @@ def run(arguments: argparse.Namespace) -> int:
     say = partial(print, flush=True)
     programs = []
     if arguments.dashboard:
-        try:
-            command, address = dashboard_command(SWARM)
-        except ValueError as error:
-            print(error, file=sys.stderr)
-            return 2
+        command, address = dashboard_command(SWARM)
         programs.append(command)
         say(address)
     options = FormationOptions(

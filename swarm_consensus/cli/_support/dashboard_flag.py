@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import argparse
-from importlib.util import find_spec
 import socket
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.dashboard import PORT, TOKEN_VARIABLE, aiohttp_hint
+from swarm_consensus.cli.dashboard import PORT, TOKEN_VARIABLE
 
 if TYPE_CHECKING:
     from swarm_consensus.core.ros.processes.child_process import ProcessCommand
@@ -26,13 +25,7 @@ def add_dashboard_flag(parser: argparse.ArgumentParser) -> None:
 
 
 def dashboard_port() -> int:
-    """
-    Return the dashboard's usual port, or a free one if that is in use.
-
-    :raises ValueError: aiohttp is not installed.
-    """
-    if find_spec('aiohttp') is None:
-        raise ValueError(aiohttp_hint())
+    """Return the dashboard's usual port, or a free one if that is in use."""
     try:
         probe = socket.create_server((HOST, PORT))
     except OSError:
@@ -46,8 +39,6 @@ def dashboard_command(swarm: str) -> tuple[ProcessCommand, str]:
     Return the command of a dashboard with a new token, and a line with its address.
 
     The token is passed in the environment, which other users cannot read.
-
-    :raises ValueError: aiohttp is not installed.
     """
     from swarm_consensus.core.ros.processes.child_process import ProcessCommand
     from swarm_consensus.views.live.access import login_link, new_token

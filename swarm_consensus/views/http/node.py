@@ -4,14 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import ExitStack
-from importlib.util import find_spec
 import sys
 from typing import Any
 
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
-from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.names.renaming import client_remappings
 from swarm_consensus.views.http.settings import (
     HTTP_PARAMETERS,
@@ -20,6 +18,8 @@ from swarm_consensus.views.http.settings import (
     validate_server,
 )
 from swarm_consensus.views.live.access import Access, read_role_tokens, tls_context
+from swarm_consensus.views.live.server import LOOPBACK_HOSTS, Dashboard, Settings
+from swarm_consensus.views.live.serving import served_in_thread
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.manifest import HTTP_NODE
 
@@ -40,8 +40,6 @@ class HttpNode(ManagedNode):
         self._settings.warn_of_unknown()
 
     def configure(self) -> None:
-        if find_spec('aiohttp') is None:
-            raise StartError(f'the HTTP API needs aiohttp: {install_command("aiohttp")}')
         self._http = HttpSettings.from_values(self._settings.values)
         try:
             validate_server(self._settings.values)
@@ -52,10 +50,6 @@ class HttpNode(ManagedNode):
         self._is_configured = True
 
     def activate(self) -> None:
-        # Imported late, because aiohttp is optional.
-        from swarm_consensus.views.live.server import LOOPBACK_HOSTS, Dashboard, Settings
-        from swarm_consensus.views.live.serving import served_in_thread
-
         http = self._http
         hosts = LOOPBACK_HOSTS if is_loopback(http.address) else ()
         # Each client is a node in a context of its own, which does not inherit the remappings.
