@@ -6,7 +6,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
-from swarm_consensus.operations.report.redaction import REMOVED, Redactor
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.operations.report.redaction import REMOVED, Redactor, known_secrets
 
 
 @pytest.mark.parametrize(
@@ -45,3 +46,10 @@ def test_a_known_secret_is_removed_anywhere(before: str, secret: str, after: str
     text = before + secret + after
     ((name, (shown,)),) = Redactor([secret]).data({f'{text}.': [text]}).items()
     assert secret not in name and secret not in shown
+
+
+@pytest.mark.parametrize('content', [b'\xef\xbb\xbfXYZ123\r\n', b'XYZ123\n\xff'])
+def test_key_is_known_despite_a_bom_or_damage(content: bytes, tmp_path) -> None:
+    (tmp_path / 'api.txt').write_bytes(content)
+    swarm = parse_swarm('{swarm: a, robots: 1, subjects: {b: {}}}', tmp_path / 'swarm.yaml')
+    assert list(known_secrets(swarm, {'key_file': 'api.txt'}, {})) == ['XYZ123']

@@ -307,6 +307,9 @@ def test_api_key_is_read_from_environment_or_file(tmp_path) -> None:
     file = tmp_path / 'key'
     file.write_text(f'{KEY}\n')
     assert read_key('', str(file), {}) == KEY
+    file.write_text(f'{KEY}\r\n', encoding='utf-8-sig')
+    assert read_key('', str(file), {}) == KEY
+    file.write_text(KEY, encoding='utf-16')
     assert read_key('MODEL_KEY', '', {'MODEL_KEY': KEY}) == KEY
     assert read_key('', '', {}) == ''
     for variable, path, environment, why in (
@@ -314,6 +317,7 @@ def test_api_key_is_read_from_environment_or_file(tmp_path) -> None:
         ('MODEL_KEY', '', {}, 'is empty'),
         ('MODEL_KEY', '', {'MODEL_KEY': f'{KEY}\nX: y'}, 'only the API key'),
         ('', str(tmp_path), {}, 'cannot be read'),
+        ('', str(file), {}, 'key:1: not UTF-8 text'),
     ):
         with pytest.raises(ValueError, match=why) as error:
             read_key(variable, path, environment)
