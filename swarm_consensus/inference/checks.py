@@ -387,18 +387,11 @@ def _weight_files(model: Path) -> tuple[str, ...]:
         return ()
 
 
-_TABLE = ParameterTable(
-    '`inference_node` (each entry of section `inference`)',
-    INFERENCE.parameters,
-    'The launch files and `swarm up` set `robot`, and take `labels`, `detect`, `select` and '
-    '`numbers` from the subject.',
-    rank=10,
-)
+_TABLE = ParameterTable('`inference_node` (each entry of section `inference`)', INFERENCE, rank=10)
 _DETECTIONS_TABLE = ParameterTable(
     '`detections_node` (each entry of section `detections`)',
-    DETECTIONS.parameters,
-    'The launch files and `swarm up` set `robot`, and take `detect` from the subjects. In '
-    'swarm.yaml, `labels_file` can replace `labels`.',
+    DETECTIONS,
+    'In swarm.yaml, `labels_file` can replace `labels`.',
     rank=11,
 )
 SCHEMA = YamlSchema(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Annotated, Literal
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
@@ -14,11 +15,13 @@ class InferenceSettings(SettingsGroup):
     """Configure and activate at start, without a lifecycle manager."""
     robot: str = ''
     """Name of this robot in its beliefs. Empty: the last part of the namespace."""
-    task: Literal['classification', 'detection', 'regression'] = 'classification'
+    task: Annotated[Literal['classification', 'detection', 'regression'], Option(tier='main')] = (
+        'classification'
+    )
     """Task of the model. `classification`: it gives evidence on `subject`. `detection`: it finds
     objects in images, and publishes them on `detections`. `regression`: it measures the `numbers`
     of `subject`. In swarm.yaml, a subject with `detect` implies `detection`."""
-    subject: str = ''
+    subject: Annotated[str, Option(tier='main')] = ''
     """The subject on which the model gives evidence. In swarm.yaml, a detector without one answers
     each subject with `detect` that no other entry of the robot names."""
     detect: tuple[str, ...] = ()
@@ -48,16 +51,18 @@ class InferenceSettings(SettingsGroup):
     subjects_max: Annotated[int, Option(1, 10_000)] = 32
     """With `subject_from: frame_id`: how many objects may wait for the model at once, and have
     their beliefs smoothed."""
-    input: Literal['image', 'compressed_image', 'laser_scan', 'tensor'] = 'image'
+    input: Annotated[
+        Literal['image', 'compressed_image', 'laser_scan', 'tensor'], Option(tier='main')
+    ] = 'image'
     """Message type of the sensor: sensor_msgs Image, CompressedImage or LaserScan, or std_msgs
     Float32MultiArray."""
-    topic: str = ''
+    topic: Annotated[str, Option(tier='main')] = ''
     """Topic of the sensor, relative to the namespace. Empty: `image`, `image/compressed`, `scan` or
     `tensor`, depending on `input`."""
     reliability: Literal['auto', 'best_effort', 'reliable'] = 'auto'
     """DDS reliability of the sensor subscription. `auto`: reliable if all publishers are, which
     large images need, otherwise best effort."""
-    model: Annotated[str, Option(required=True, file=True)] = ''
+    model: Annotated[str, Option(required=True, file=True, tier='main')] = ''
     """Path of the ONNX model."""
     model_hash: str = ''
     """Hash that the model must have, in hex, as `swarm check` prints it. For a single file, this is
@@ -149,10 +154,10 @@ class InferenceSettings(SettingsGroup):
     scale: Annotated[float, Option(-1e9, 1e9)] = 0.0
     """Factor for each value, before `mean` and `std`. 0: 1/255 for 8-bit and 1/65535 for 16-bit
     pixels, otherwise 1."""
-    mean: tuple[float, ...] = ()
+    mean: Annotated[tuple[float, ...], Option(tier='main')] = ()
     """Subtracted after scaling: one number for all channels, or one for each. Empty: 0, or from the
     model's metadata if `scale` and `std` are not set either."""
-    std: Annotated[tuple[float, ...], Option(1e-9)] = ()
+    std: Annotated[tuple[float, ...], Option(1e-9, tier='main')] = ()
     """Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
     model's metadata if `scale` and `mean` are not set either."""
     normalisation_assumed: bool = False
@@ -187,7 +192,7 @@ class InferenceSettings(SettingsGroup):
     slower."""
     warm_up_runs: Annotated[int, Option(1, 100, 'runs')] = 3
     """Test runs on zeros at start, so that the first frame is not slow."""
-    rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True)] = 30.0
+    rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True, tier='main')] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
     blind_camera: Literal['report', 'drop', 'ignore'] = 'drop'
     """For images that are dark, covered, saturated, garbled or frozen. `drop`: there is a finding,
@@ -250,5 +255,7 @@ _ALSO_FOR_DETECTIONS = (
     'reliability',
 )
 DETECTIONS_PARAMETERS = DetectionsSettings.parameters() + tuple(
-    parameter for parameter in INFERENCE_PARAMETERS if parameter.name in _ALSO_FOR_DETECTIONS
+    replace(each, tier='normal')
+    for each in INFERENCE_PARAMETERS
+    if each.name in _ALSO_FOR_DETECTIONS
 )

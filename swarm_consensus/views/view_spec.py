@@ -4,18 +4,16 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.ros.processes.compose import swarm_node
-from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
+from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.views.http.checks import HTTP, HTTP_TABLE, http_summary, http_warnings
 from swarm_consensus.views.manifest import VIEW_NODE
 from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 _TITLE = '`view_node` (by itself, or with `view:=true` and `swarm up --view`)'
+_TABLE = ParameterTable(_TITLE, Section('view_node', '', VIEW_PARAMETERS), rank=100)
 SCHEMA = YamlSchema(
-    sections=(HTTP,),
-    tables=(ParameterTable(_TITLE, VIEW_PARAMETERS, rank=100), HTTP_TABLE),
-    warnings=http_warnings,
-    summary=http_summary,
+    sections=(HTTP,), tables=(_TABLE, HTTP_TABLE), warnings=http_warnings, summary=http_summary
 )
 
 

@@ -43,6 +43,8 @@ from swarm_consensus.core.base.values import value
 
 # The supported ROS parameter types. A list parameter holds strings or floats.
 Value = Union[bool, int, float, str, 'list[str]', 'list[float]']
+# The reference of settings lists the keys of the main job first, and protocol constants last.
+Tier = Literal['main', 'normal', 'expert']
 
 
 @value
@@ -80,6 +82,7 @@ class Parameter:
     alike: bool = False
     file: bool = False
     may_be_single: bool = False
+    tier: Tier = 'normal'
 
 
 # Compared by identity, because `Annotated` caches equal arguments and 1 == 1.0.
@@ -108,6 +111,7 @@ class Option:
     may_be_single: bool = False
     words: tuple[str, ...] = ()
     entries: tuple[str, type[SettingsGroup]] | None = None
+    tier: Tier = 'normal'
 
 
 # Marks a field that is no parameter; the program computes it.
@@ -246,6 +250,7 @@ class _Field:
             alike=option.alike,
             file=option.file,
             may_be_single=option.may_be_single,
+            tier=option.tier,
         )
 
 

@@ -94,9 +94,9 @@ class ConsensusSettings(SettingsGroup):
     """Number of applied entries after which a snapshot replaces the log."""
     snapshot_log_bytes: Annotated[int, Option(10_000, 1_073_741_824, 'bytes')] = 16_777_216
     """Total size of applied entries after which a snapshot replaces the log."""
-    trailing_entries: Annotated[int, Option(0, 1_000_000, 'entries')] = 1000
+    trailing_entries: Annotated[int, Option(0, 1_000_000, 'entries', tier='expert')] = 1000
     """Entries before a snapshot that stay in memory for robots that lag slightly."""
-    presence_period_ns: Annotated[int, Option(0.05, 60.0, 's')] = 500 * MILLISECOND
+    presence_period_ns: Annotated[int, Option(0.05, 60.0, 's', tier='expert')] = 500 * MILLISECOND
     """Time between two presence messages to a robot's neighbours."""
     peer_timeout_ns: Annotated[int, Option(0.1, 600.0, 's')] = 2 * SECOND
     """Silence after which a robot no longer counts as alive, unless other robots can reach it."""
@@ -109,27 +109,27 @@ class ConsensusSettings(SettingsGroup):
     members_max: Annotated[int, Option(1, 1000, 'robots')] = 256
     """Maximum number of tracked robots, including guests and departed robots. Further robots are
     refused."""
-    member_keep_ns: Annotated[int, Option(10.0, 86_400.0, 's')] = 600 * SECOND
+    member_keep_ns: Annotated[int, Option(10.0, 86_400.0, 's', tier='expert')] = 600 * SECOND
     """How long a dead or departed guest is tracked."""
-    probe_period_ns: Annotated[int, Option(0.05, 60.0, 's')] = 500 * MILLISECOND
+    probe_period_ns: Annotated[int, Option(0.05, 60.0, 's', tier='expert')] = 500 * MILLISECOND
     """Time between two liveness probes. A robot is probed after it has been silent for half of
     `peer_timeout`."""
-    probe_timeout_ns: Annotated[int, Option(0.01, 29.0, 's')] = 150 * MILLISECOND
+    probe_timeout_ns: Annotated[int, Option(0.01, 29.0, 's', tier='expert')] = 150 * MILLISECOND
     """Time without an answer to a probe after which other robots are asked to probe. Must be less
     than half of `probe_period`."""
-    suspicion_multiplier: Annotated[int, Option(1, 100, 'periods')] = 4
+    suspicion_multiplier: Annotated[int, Option(1, 100, 'periods', tier='expert')] = 4
     """Minimum number of probe periods that a suspected robot has to answer before it is declared
     dead. With more than 10 robots, the time grows with the logarithm of their number."""
-    suspicion_stretch: Annotated[int, Option(1, 100)] = 6
+    suspicion_stretch: Annotated[int, Option(1, 100, tier='expert')] = 6
     """Factor that extends the suspicion timeout while only one robot fails to reach the suspect."""
-    sync_period_ns: Annotated[int, Option(0.5, 3600.0, 's')] = 30 * SECOND
+    sync_period_ns: Annotated[int, Option(0.5, 3600.0, 's', tier='expert')] = 30 * SECOND
     """Time between two full synchronizations of the member list with another robot."""
     name_probe_ns: Annotated[int, Option(0.0, 60.0, 's')] = SECOND
     """How long a starting robot listens for another robot with the same name, and for what its
     peers know of its last boot. Use at least four times the largest radio delay. 0: disabled."""
     proposal_timeout_ns: Annotated[int, Option(0.05, 60.0, 's')] = SECOND
     """A decision from beliefs that is not committed within this time becomes NO_QUORUM."""
-    propose_patience_ns: Annotated[int, Option(0.0, 10.0, 's')] = 100 * MILLISECOND
+    propose_patience_ns: Annotated[int, Option(0.0, 10.0, 's', tier='expert')] = 100 * MILLISECOND
     """How long the other robots wait for the leader to propose a decision before they do."""
     belief_resend_ns: Annotated[int, Option(0.02, 60.0, 's', tunable=True)] = 200 * MILLISECOND
     """Interval at which neighbours compare their evidence on open subjects and resend what is
@@ -153,7 +153,7 @@ class ConsensusSettings(SettingsGroup):
     radio_bytes_per_second: Annotated[int, Option(0, 1_000_000_000, 'bytes/s')] = 0
     """Like `bytes_per_second`, but every copy of a frame counts, as do acknowledgements and resent
     pieces. 0: no budget."""
-    compress_min_bytes: Annotated[int, Option(0, 1_000_000, 'bytes')] = 500
+    compress_min_bytes: Annotated[int, Option(0, 1_000_000, 'bytes', tier='expert')] = 500
     """Batches of at least this size are compressed (zstd) if that saves space. 0: no compression.
     Every robot can read compressed batches."""
     linger_ns: Annotated[int, Option(0.0, 1.0, 's')] = 2 * MILLISECOND

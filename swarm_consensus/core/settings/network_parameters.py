@@ -14,7 +14,9 @@ class NetworkSettings(SettingsGroup):
 
     domain_id: Annotated[int, Option(-1, 232)] = -1
     """DDS domain of the robots' ROS graph (ROS_DOMAIN_ID). -1: taken from the environment."""
-    discovery: Literal['localhost', 'subnet', 'off', 'system_default'] = 'localhost'
+    discovery: Annotated[
+        Literal['localhost', 'subnet', 'off', 'system_default'], Option(tier='main')
+    ] = 'localhost'
     """Where robots look for each other: `localhost` (this machine), `subnet` (the local network),
     `off` (nowhere), or `system_default` (as ROS is configured)."""
     static_peers: tuple[str, ...] = ()
@@ -55,7 +57,7 @@ class NetworkSettings(SettingsGroup):
     zenoh_dscp: bool = False
     """For `link: zenoh`, whose QUIC connections cannot be marked: also connect peers by plain UDP,
     for the frames that `dscp` marks. Must be the same on all robots and stations."""
-    open: bool = False
+    open: Annotated[bool, Option(tier='main')] = False
     """Let every host that reaches a robot read and command the swarm. Without it, a swarm on
     several hosts needs keys, and any other swarm is bound to loopback."""
 
@@ -104,7 +106,7 @@ STORAGE_PARAMETERS = StorageSettings.parameters()
 class KeysSettings(SettingsGroup):
     """The keys with which robots sign and encrypt their frames."""
 
-    folder: str = ''
+    folder: Annotated[str, Option(tier='main')] = ''
     """Directory with the keys from `swarm keys`, relative to swarm.yaml: `public.yaml` and the
     robot's key file. Empty: `keys` for a swarm on several hosts, unless it is `open`; else
     no keys."""

@@ -127,17 +127,12 @@ class NodeList(Section):
 
 @dataclass(frozen=True)
 class ParameterTable:
-    """
-    A table of `swarm params` and docs/parameters.md; `rank` is its position.
-
-    :param derived: names that the launch files set from other keys; the manual omits their rows.
-    """
+    """A table of `swarm params` and docs/parameters.md; `rank` is its position."""
 
     title: str
-    parameters: tuple[Parameter, ...]
+    section: Section
     note: str = ''
     rank: int = LAST
-    derived: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -175,12 +170,21 @@ class YamlSchema:
     code_problems: Callable[[Mapping[str, Any]], Iterable[str]] = lambda values: ()
 
 
+SWARM = Parameter(
+    'swarm',
+    '',
+    'Name of the swarm. Frames of other swarms are dropped.',
+    required=True,
+    tier='main',
+)
 ROBOTS = Parameter(
     'robots',
     3,
     'The number of robots (named robot_1, robot_2, ...), their names, or a mapping for each.',
     minimum=1,
     maximum=1000,
+    required=True,
+    tier='main',
 )
 NETWORK = Section('network', 'How the robots find each other.', NETWORK_PARAMETERS, rank=1)
 STORAGE = Section('storage', 'Where robots keep their data.', STORAGE_PARAMETERS, rank=2)

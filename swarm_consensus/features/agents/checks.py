@@ -116,14 +116,13 @@ SCHEMA = YamlSchema(
     tables=(
         ParameterTable(
             '`agent_node` (each entry of section `judges`)',
-            JUDGE.parameters,
-            'The launch files and `swarm up` set `robot` and `labels`. '
+            JUDGE,
             '[agents.md](agents.md) explains them.',
             rank=20,
         ),
         ParameterTable(
             'Assistants (section `agents`)',
-            AGENTS.parameters,
+            AGENTS,
             'Keys of `swarm.yaml` alone; [agents.md](agents.md) explains them.',
             rank=60,
         ),

@@ -16,7 +16,7 @@ STREAM = NamedSection(
 )
 _TABLE = ParameterTable(
     'Streams (`streams.<name>`; in the node `stream.<name>.<key>`)',
-    STREAM.parameters,
+    STREAM,
     '[event-log.md](event-log.md) explains them.',
     rank=40,
 )

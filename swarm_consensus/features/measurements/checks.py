@@ -69,9 +69,8 @@ SCHEMA = YamlSchema(
     tables=(
         ParameterTable(
             '`measurement_node` (each entry of section `measurements`)',
-            MEASUREMENTS.parameters,
-            'The launch files and `swarm up` set `robot`, `numbers` and `angles`. '
-            '[numbers.md](numbers.md) explains the others.',
+            MEASUREMENTS,
+            '[numbers.md](numbers.md) explains them.',
             rank=21,
         ),
     ),

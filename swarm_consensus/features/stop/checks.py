@@ -112,7 +112,7 @@ def _summary(swarm: Swarm) -> Iterator[str]:
 
 _TABLE = ParameterTable(
     '`velocity_gate` (section `velocity_gate`)',
-    GATE.parameters,
+    GATE,
     '`enabled` is a key of `swarm.yaml` alone.',
     rank=80,
 )

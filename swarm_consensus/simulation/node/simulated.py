@@ -42,11 +42,7 @@ SIMULATION = Section(
     rank=50,
 )
 _TABLE = ParameterTable(
-    '`sim_node` (section `simulation`)',
-    SIMULATION.parameters,
-    'It needs the extra `sim`. The launch files and `swarm sim` set `robots`, `namespaces` and '
-    '`ungated`.',
-    rank=90,
+    '`sim_node` (section `simulation`)', SIMULATION, 'It needs the extra `sim`.', rank=90
 )
 SCHEMA = YamlSchema(sections=(SIMULATION,), tables=(_TABLE,))
 

@@ -34,10 +34,7 @@ HTTP = RobotSection(
     rank=96,
 )
 HTTP_TABLE = ParameterTable(
-    '`http_node` (section `http`)',
-    HTTP_PARAMETERS,
-    '[http.md](http.md) explains them. The launch files and `swarm up` set the last four.',
-    rank=96,
+    '`http_node` (section `http`)', HTTP, '[http.md](http.md) explains them.', rank=96
 )
 
 

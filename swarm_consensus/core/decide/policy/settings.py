@@ -21,32 +21,32 @@ TIME_LIMIT_S_MAX = 86_400.0
 class SubjectSettings(SettingsGroup):
     """The policy of a subject, as users write it; `dependent_defaults` changes some defaults."""
 
-    labels: tuple[str, ...] = ()
+    labels: Annotated[tuple[str, ...], Option(tier='main')] = ()
     """The possible answers, in the order of the models' outputs. Empty: the labels stored in the
     subject's classifiers; without classifiers, only proposals decide the subject."""
-    numbers: tuple[str, ...] = ()
+    numbers: Annotated[tuple[str, ...], Option(tier='main')] = ()
     """Instead of `labels`: the names of the numbers that the robots measure. The answer has a value
     and a 95 % interval for each."""
-    tolerance: Annotated[tuple[float, ...], Option(0.0, 1e12, may_be_single=True)] = ()
+    tolerance: Annotated[tuple[float, ...], Option(0.0, 1e12, may_be_single=True, tier='main')] = ()
     """For `numbers`, one for all or one for each: an answer is DECIDED if its interval reaches no
     further than this from the value, and is revised when the value has moved by this much."""
     angles: tuple[str, ...] = ()
     """Those of `numbers` that are angles in radians, and wrap round."""
-    level: Literal['fused', 'agreed', 'committed'] = 'committed'
+    level: Annotated[Literal['fused', 'agreed', 'committed'], Option(tier='main')] = 'committed'
     """Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
     robots that lie, `committed` goes into the replicated log."""
-    confidence: Annotated[float, Option(0.0, 1.0)] = CONFIDENCE
+    confidence: Annotated[float, Option(0.0, 1.0, tier='main')] = CONFIDENCE
     """Probability that the best label must reach. Not for `numbers`."""
-    correlation: Annotated[float, Option(0.0, 1.0)] = CORRELATION
+    correlation: Annotated[float, Option(0.0, 1.0, tier='main')] = CORRELATION
     """How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as
     n / (1 + (n - 1) * correlation). The default suits robots with the same model, and
     `swarm calibrate` measures it. 0: their errors are independent."""
-    quorum: str = 'majority'
+    quorum: Annotated[str, Option(tier='main')] = 'majority'
     """How many robots must have evidence: `majority`, `all` or a number. With `fusion: any`, a
     sure sighting needs no quorum, and `majority` means `all`."""
     settle_ns: Annotated[int, Option(0.0, 60.0, 's')] = 50 * MILLISECOND
     """Time to wait, once there is a quorum, for live robots that have no evidence yet."""
-    deadline_ns: Annotated[int, Option(0.01, 3600.0, 's')] = SECOND
+    deadline_ns: Annotated[int, Option(0.01, 3600.0, 's', tier='main')] = SECOND
     """Time from the arrival of the first evidence until `on_deadline` applies."""
     on_deadline: Literal['decide', 'give_up'] = 'decide'
     """Action at the deadline if there is a quorum: `decide` takes the best label even if it is
@@ -59,7 +59,7 @@ class SubjectSettings(SettingsGroup):
     )
     """Maximum age of evidence; older evidence is ignored. In swarm.yaml, a judge's `period` or a
     model's low `rate_max` lengthens the default. 0: no limit."""
-    expires_after_ns: Annotated[int, Option(0.0, TIME_LIMIT_S_MAX, 's')] = round(
+    expires_after_ns: Annotated[int, Option(0.0, TIME_LIMIT_S_MAX, 's', tier='main')] = round(
         (EVIDENCE_AGE_MAX_S + EXPIRY_MARGIN_S) * SECOND
     )
     """A decision becomes UNDECIDED when the evidence that last supported it is this old, until
@@ -141,17 +141,18 @@ LABELS_FILE = Parameter(
     '',
     'Path of a text file with one label per line, or of a JSON file, instead of `labels`.',
     file=True,
+    tier='main',
 )
 
 
 class QuestionSettings(SettingsGroup):
     """Keys that exist only in swarm.yaml; inference/subjects/yaml_keys.py resolves them."""
 
-    detect: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
+    detect: Annotated[tuple[str, ...], Option(may_be_single=True, tier='main')] = ()
     """Only in swarm.yaml, instead of `labels`: one or more labels of a detector. The answer is
     `present` if the robots see such an object, and otherwise `absent`. It changes the defaults of
     other keys, as docs/detectors.md lists."""
-    same_place: bool = False
+    same_place: Annotated[bool, Option(tier='main')] = False
     """With `detect`: the robots look at the same place, so `absent` needs evidence from only a
     majority of those with the detector. False: from all. A sighting always prevents `absent`."""
     select: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()

@@ -17,6 +17,7 @@ from swarm_consensus.core.settings.names.topics import NAMES
 from swarm_consensus.core.settings.schema import (
     ROBOTS,
     SUBJECT,
+    SWARM,
     TOPIC,
     NamedSection,
     NodeList,
@@ -54,7 +55,7 @@ def default_yaml() -> str:
 def _lines() -> Iterator[str]:
     yield from _HEAD.splitlines()
     yield ''
-    yield from _comment_lines('Name of the swarm. Frames of other swarms are dropped.', '')
+    yield from _comment_lines(SWARM.description, '')
     yield 'swarm: my_swarm'
     yield ''
     yield from _comment_lines(ROBOTS.description, '')

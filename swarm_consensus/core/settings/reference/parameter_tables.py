@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
+from typing import Literal
 
-from swarm_consensus.core.base.parameter import Parameter
+from swarm_consensus.core.base.parameter import Parameter, Tier
 from swarm_consensus.core.ros.processes.parameter_file import yaml_value
 from swarm_consensus.core.settings.schema import (
     KEYS,
     NETWORK,
     PROCESSES,
+    ROBOTS,
     STORAGE,
     SUBJECT,
+    SWARM,
     TOPIC,
     ParameterTable,
+    Section,
     schemas,
     sections,
 )
@@ -22,68 +27,56 @@ from swarm_consensus.core.settings.value_check import describe_range
 BEGIN = '<!-- parameters:begin -->'
 END = '<!-- parameters:end -->'
 
-# Parameters of consensus_node that no guide tells a user to change.
-PROTOCOL_CONSTANTS = (
-    'trailing_entries', 'presence_period', 'member_keep', 'probe_period', 'probe_timeout',
-    'sync_period', 'propose_patience', 'compress_min_bytes', 'tasks_renew_period',
-    'tasks_rebid_period', 'tasks_compare_period', 'tasks_relay_window', 'tasks_relay_heard',
-)  # fmt: skip
-# Prefixes of the parameters of consensus_node that repeat a section with a table of its own.
-_REPEATED = ('network.', 'storage_', 'keys_')
-
 
 def parameter_tables() -> str:
-    """Return the tables of all parameters, as Markdown."""
-    return '\n'.join(map(_table, _tables()))
+    """Return the tables of all parameters as Markdown, ending with those that launch files set."""
+    main = _selected('main', 'Main keys: ')
+    return _markdown([*main, *_further_tables(), *_selected('owned', 'Set by the launch files: ')])
 
 
 def manual_tables() -> str:
-    """Return the tables without the derived parameters, and with the protocol constants last."""
-    tables = _tables()
-    constants = ParameterTable(
-        'For experts: protocol constants (section `consensus`)',
-        tuple(each for each in tables[0].parameters if each.name in PROTOCOL_CONSTANTS),
-        'Change these only with a measurement that shows the need.',
+    """Return the tables of the keys of swarm.yaml, beginning with one table of all main keys."""
+    main = tuple(
+        replace(parameter, name=_key(table.section, parameter))
+        for table in _selected('main')
+        for parameter in table.section.parameters
     )
-    return '\n'.join(map(_table, [*map(_shortened, tables), constants]))
+    return _markdown([ParameterTable('Main keys', Section('', '', main)), *_further_tables()])
 
 
-def _shortened(table: ParameterTable) -> ParameterTable:
-    omitted = {*table.derived, *PROTOCOL_CONSTANTS}
-    return replace(table, parameters=tuple(x for x in table.parameters if x.name not in omitted))
+def _further_tables() -> list[ParameterTable]:
+    return [*_selected('normal'), *_selected('expert', 'Protocol constants, for experts: ')]
+
+
+def _selected(tier: Tier | Literal['owned'], prefix: str = '') -> Iterator[ParameterTable]:
+    """Yield the part of each table that has one tier, or that the launch files set."""
+    for table in _tables():
+        section = table.section
+        rows = [x for x in section.writable() if x.tier == tier]
+        note = ''
+        if tier == 'owned':
+            rows = [x for x in section.parameters if x.name in section.owned]
+        elif tier == 'normal':
+            main = ', '.join(f'`{x.name}`' for x in section.writable() if x.tier == 'main')
+            note = f'The main keys above include {main}. {table.note}' if main else table.note
+        if rows:
+            part = replace(section, parameters=tuple(rows))
+            yield ParameterTable(prefix + table.title, part, note.strip())
 
 
 def _tables() -> list[ParameterTable]:
-    consensus = sections()['consensus']
-    derived = (
-        'members_commands',
-        *(name for name in consensus.owned if name.startswith(_REPEATED)),
-        *(name for each in schemas() for name in each.owned),
-    )
-    *owned, last = (name for name in consensus.owned if name not in derived)
     tables = (
         ParameterTable(
-            '`consensus_node` (section `consensus`)',
-            consensus.parameters,
-            f'The launch files and `swarm up` set `{"`, `".join(owned)}` and `{last}`. They also '
-            'pass the sections `network`, `storage`, `keys` and `site` as `network.<key>`, '
-            '`storage_<key>`, `keys_<key>` and `site_<key>`, and derive those that name the '
-            "robot's models and cameras.",
-            rank=0,
-            derived=derived,
-        ),
-        ParameterTable(
             'Subjects (`subjects.<name>`; in the node `subject.<name>.<key>`)',
-            SUBJECT.parameters,
+            SUBJECT,
             'The policy of `sign` also applies to `sign/object_17`.',
             rank=30,
         ),
+        ParameterTable('Top level', Section('', '', (SWARM, ROBOTS)), rank=31),
+        ParameterTable('`consensus_node` (section `consensus`)', sections()['consensus'], rank=32),
         *(table for schema in schemas() for table in schema.tables),
-        *(
-            ParameterTable(f'Section `{s.key}`', s.parameters)
-            for s in (NETWORK, STORAGE, KEYS, PROCESSES)
-        ),
-        ParameterTable('Section `topics`, for each name', TOPIC.parameters),
+        *(ParameterTable(f'Section `{s.key}`', s) for s in (NETWORK, STORAGE, KEYS, PROCESSES)),
+        ParameterTable('Section `topics`, for each name', TOPIC),
     )
     return sorted(tables, key=lambda table: table.rank)
 
@@ -103,19 +96,32 @@ def replace_tables(text: str) -> str:
     return f'{head}{BEGIN}\n\n{tables}\n{END}{tail}'
 
 
-def _table(table: ParameterTable) -> str:
-    lines = [f'#### {table.title}', '']
-    if table.note:
-        lines += [table.note, '']
-    lines += [
-        '| parameter | default | unit | allowed | live | meaning |',
-        '| --- | --- | --- | --- | --- | --- |',
-    ]
-    lines += [_row(parameter) for parameter in table.parameters]
-    return '\n'.join(lines) + '\n'
+def _key(section: Section, parameter: Parameter) -> str:
+    return f'{section.where}.{parameter.name}'.removeprefix('.')
 
 
-def _row(parameter: Parameter) -> str:
+def _markdown(tables: Iterable[ParameterTable]) -> str:
+    """Format tables. A parameter that several nodes have is described once."""
+    lines = []
+    described_at: dict[str, str] = {}
+    for table in tables:
+        lines += [f'#### {table.title}', '']
+        if table.note:
+            lines += [table.note, '']
+        lines += [
+            '| parameter | default | unit | allowed | live | meaning |',
+            '| --- | --- | --- | --- | --- | --- |',
+        ]
+        for parameter in table.section.parameters:
+            key = _key(table.section, parameter)
+            first = described_at.setdefault(parameter.description, key)
+            meaning = parameter.description if first == key else f'See `{first}`.'
+            lines.append(_row(parameter, meaning))
+        lines.append('')
+    return '\n'.join(lines)
+
+
+def _row(parameter: Parameter, meaning: str) -> str:
     default = 'required' if parameter.required else f'`{yaml_value(parameter.default)}`'
     allowed = ', '.join(f'`{choice}`' for choice in parameter.choices)
     if not allowed:
@@ -126,6 +132,6 @@ def _row(parameter: Parameter) -> str:
         parameter.unit,
         allowed,
         'yes' if parameter.tunable else '',
-        parameter.description,
+        meaning,
     )
     return '| ' + ' | '.join(cell.replace('|', '\\|') for cell in cells) + ' |'

@@ -41,11 +41,9 @@ ROLE = NamedSection(
 )
 _TABLES = (
     ParameterTable(
-        'Members (`members.<name>`; in the node `member.<name>.<key>`)', MEMBER.parameters, rank=41
+        'Members (`members.<name>`; in the node `member.<name>.<key>`)', MEMBER, rank=41
     ),
-    ParameterTable(
-        'Roles (`roles.<name>`; in the node `role.<name>.<key>`)', ROLE.parameters, rank=42
-    ),
+    ParameterTable('Roles (`roles.<name>`; in the node `role.<name>.<key>`)', ROLE, rank=42),
 )
 
 

@@ -97,7 +97,7 @@ SCHEMA = YamlSchema(
     tables=(
         ParameterTable(
             'Monitoring (section `metrics`)',
-            _PARAMETERS,
+            METRICS,
             '[monitoring.md](monitoring.md) explains them.',
             rank=95,
         ),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.settings.names.topics import NAMES
-from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
+from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.features.admin.stations.station_settings import STATION_PARAMETERS
 
@@ -31,7 +31,7 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
 
 
 SCHEMA = YamlSchema(
-    tables=(ParameterTable(_TITLE, STATION_PARAMETERS, rank=101),),
+    tables=(ParameterTable(_TITLE, Section('station_node', '', STATION_PARAMETERS), rank=101),),
     warnings=_warnings,
     consensus=_gateway,
     owned={'station_cameras': 'inference.topic', 'station_renames': 'topics'},

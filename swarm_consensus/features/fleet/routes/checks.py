@@ -44,10 +44,8 @@ _SECTION = RobotSection(
 )
 _TABLE = ParameterTable(
     '`route_driver` (section `route_driver`)',
-    _SECTION.parameters,
-    'The launch files and `swarm up` set `robot`, `has_worker` and `site_<key>`. '
+    _SECTION,
     '`enabled` is a key of `swarm.yaml` alone. Keys that `worker` also has default to its values.',
     rank=71,
-    derived=tuple(_SECTION.owned),
 )
 SCHEMA = YamlSchema(sections=(_SECTION,), tables=(_TABLE,), warnings=_warnings)

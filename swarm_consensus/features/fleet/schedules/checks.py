@@ -21,7 +21,7 @@ _SECTION = NamedSection(
     rank=72,
 )
 _TITLE = 'Schedules (`schedules.<name>`; in the node `schedule.<name>.<key>`)'
-_TABLE = ParameterTable(_TITLE, _SECTION.parameters, 'See schedules.md.', rank=72)
+_TABLE = ParameterTable(_TITLE, _SECTION, 'See schedules.md.', rank=72)
 
 
 def _warnings(swarm: Swarm) -> Iterator[str]:

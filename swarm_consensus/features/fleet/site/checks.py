@@ -271,9 +271,7 @@ def _summary(swarm: Swarm) -> Iterator[str]:
         yield f'warning: robots on routes can touch if site.margin is below {MARGIN_MIN_M} m'
 
 
-_TABLE = ParameterTable(
-    'Section `site`', SITE.parameters, 'Nodes get these as `site_<name>`. See site.md.', rank=69
-)
+_TABLE = ParameterTable('Section `site`', SITE, '[site.md](site.md) explains them.', rank=69)
 SCHEMA = YamlSchema(
     sections=(SITE,),
     tables=(_TABLE,),

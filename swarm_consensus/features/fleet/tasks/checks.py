@@ -55,12 +55,7 @@ def _sizes_have_their_own_bids(draft: SwarmDraft) -> Iterator[Problem]:
 
 
 _TABLE = ParameterTable(
-    '`nav_worker` (section `worker`)',
-    WORKER.parameters,
-    'The launch files and `swarm up` set `robot` and `site_<key>`. '
-    '`type` is a key of `swarm.yaml` alone.',
-    rank=70,
-    derived=tuple(WORKER.owned),
+    '`nav_worker` (section `worker`)', WORKER, '`type` is a key of `swarm.yaml` alone.', rank=70
 )
 SCHEMA = YamlSchema(
     sections=(WORKER,),

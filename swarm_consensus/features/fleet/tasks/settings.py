@@ -47,7 +47,7 @@ class TaskSettings(FeatureSettings):
     begun. An interrupted pickup needs a person."""
     duty_ns: Annotated[int, Option(0.1, 3600.0, 's')] = 5 * SECOND
     """How long a robot keeps its tasks without a committed renewal of its duty."""
-    renew_ns: Annotated[int, Option(0.02, 1800.0, 's', name='renew_period')] = SECOND
+    renew_ns: Annotated[int, Option(0.02, 1800.0, 's', name='renew_period', tier='expert')] = SECOND
     """Time between two renewals of a robot's duty in the log."""
     stop_ns: Annotated[int, Option(0.001, 1800.0, 's', name='stop_time')] = SECOND
     """Time that a robot needs to stop after a stop request."""
@@ -62,15 +62,21 @@ class TaskSettings(FeatureSettings):
     settle_ns: Annotated[int, Option(0.0, 3600.0, 's')] = 300 * MILLISECOND
     """How long a robot must be the apparent winner before it claims a task. Raise it in swarms with
     many hops, where bids arrive late."""
-    rebid_ns: Annotated[int, Option(0.0, 86_400.0, 's', name='rebid_period')] = 40 * SECOND
+    rebid_ns: Annotated[int, Option(0.0, 86_400.0, 's', name='rebid_period', tier='expert')] = (
+        40 * SECOND
+    )
     """Interval at which a robot recomputes its bids from its current position. 0: only for new
     tasks."""
-    compare_ns: Annotated[int, Option(0.02, 3600.0, 's', name='compare_period')] = SECOND
+    compare_ns: Annotated[int, Option(0.02, 3600.0, 's', name='compare_period', tier='expert')] = (
+        SECOND
+    )
     """Interval at which robots compare their known bids, to recover lost messages."""
-    relay_ns: Annotated[int, Option(0.0, 60.0, 's', name='relay_window')] = 40 * MILLISECOND
+    relay_ns: Annotated[int, Option(0.0, 60.0, 's', name='relay_window', tier='expert')] = (
+        40 * MILLISECOND
+    )
     """Maximum random delay before a robot relays a peer's bid. A longer delay causes fewer
     duplicates. 0: no delay."""
-    relay_heard: Annotated[int, Option(0, 1000)] = 3
+    relay_heard: Annotated[int, Option(0, 1000, tier='expert')] = 3
     """Number of overheard relays of a bid after which a robot does not relay it. 0: it always
     relays."""
     patience_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 60 * SECOND

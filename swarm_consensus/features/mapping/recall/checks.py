@@ -79,7 +79,7 @@ def _summary(swarm: Swarm) -> Iterator[str]:
 
 _TABLE = ParameterTable(
     'Memories (`memories.<kind>`; in the node `memory.<kind>.<key>`)',
-    MEMORY.parameters,
+    MEMORY,
     '[recall.md](recall.md) explains them.',
     rank=50,
 )

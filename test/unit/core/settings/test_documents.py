@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Callable
 from pathlib import Path
 import re
 
@@ -13,15 +15,16 @@ from swarm_consensus.core.settings.reference.default_yaml import default_yaml
 from swarm_consensus.core.settings.reference.parameter_tables import (
     BEGIN,
     END,
-    PROTOCOL_CONSTANTS,
     manual_tables,
     parameter_tables,
     replace_tables,
 )
-from swarm_consensus.core.settings.schema import SUBJECT, sections
+from swarm_consensus.core.settings.schema import ROBOTS, SUBJECT, SWARM, sections
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm
 from swarm_consensus.core.settings.value_check import check_value
+from swarm_consensus.features.admin.stations.station_settings import STATION_PARAMETERS
 from swarm_consensus.inference.manifest import INFERENCE_NODE
+from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 SECTIONS = sections().values()
 CONSENSUS, INFERENCE, JUDGE = (sections()[key] for key in ('consensus', 'inference', 'judges'))
@@ -116,17 +119,47 @@ def test_tables_name_every_parameter() -> None:
             assert f'| `{parameter.name}` |' in tables
 
 
-def test_manual_names_every_parameter_that_the_file_may_set() -> None:
-    tables = manual_tables()
-    for section in SECTIONS:
-        for parameter in section.writable():
-            assert f'| `{parameter.name}` |' in tables
+def rows_by_title(markdown: str) -> dict[str, list[tuple[str, str]]]:
+    """Return the name and the meaning of each row, by the title of its table."""
+    tables = [table.partition('\n') for table in markdown.split('#### ')[1:]]
+    row = re.compile(r'^\| `([^`]+)` \|.* \| (.+) \|$', re.MULTILINE)
+    assert len({title for title, _, _ in tables}) == len(tables)
+    return {title: row.findall(text) for title, _, text in tables}
 
 
-def test_protocol_constants_are_listed_only_for_experts() -> None:
-    others, experts = manual_tables().split('#### For experts')
-    for name in PROTOCOL_CONSTANTS:
-        assert f'| `{name}` |' in experts and f'| `{name}` |' not in others
+def test_manual_has_one_row_for_each_key_and_none_that_launch_files_set() -> None:
+    rows = [row for table in rows_by_title(manual_tables()).values() for row in table]
+    outside_the_file = (*VIEW_PARAMETERS, *STATION_PARAMETERS)
+    keys = [SWARM, ROBOTS, *outside_the_file, *(p for s in SECTIONS for p in s.writable())]
+    assert Counter(name.rpartition('.')[2] for name, _ in rows) == Counter(p.name for p in keys)
+
+
+@pytest.mark.parametrize('tables', [manual_tables, parameter_tables])
+def test_no_row_stands_twice(tables: Callable[[], str]) -> None:
+    meanings = Counter(text for table in rows_by_title(tables()).values() for _, text in table)
+    repeated = [text for text, count in meanings.items() if count > 1]
+    assert [text for text in repeated if not re.fullmatch(r'See `\S+`\.', text)] == []
+
+
+def test_main_keys_come_first_and_fit_on_one_screen() -> None:
+    title, rows = next(iter(rows_by_title(manual_tables()).items()))
+    names = [name for name, _ in rows]
+    assert title == 'Main keys' and len(names) <= 27
+    job = ['inference.topic', 'inference.model', 'subjects.<name>.detect']
+    job += ['subjects.<name>.confidence', 'robots', 'keys.folder']
+    assert [name for name in names if name in job] == job
+    printed = [name for table in rows_by_title(parameter_tables()).values() for name, _ in table]
+    assert printed[: len(names)] == [name.rpartition('.')[2] for name in names]
+
+
+def test_protocol_constants_and_parameters_of_launch_files_come_last() -> None:
+    tables = rows_by_title(parameter_tables())
+    titles = list(tables)
+    constants = list(rows_by_title(manual_tables()))[-1]
+    assert constants.startswith('Protocol constants') and 'sync_period' in dict(tables[constants])
+    launched = titles[titles.index(constants) + 1 :]
+    assert all(title.startswith('Set by the launch files') for title in launched)
+    assert sum(len(tables[title]) for title in launched) == sum(len(s.owned) for s in SECTIONS)
 
 
 def test_every_name_in_the_ros_graph_is_documented(repository: Path) -> None:
