@@ -26,8 +26,8 @@ from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.answers.live_estimates import LiveEstimates
 from swarm_consensus.core.decide.answers.objections import Objection, Objections
 from swarm_consensus.core.decide.beliefs.belief_problems import seconds
-from swarm_consensus.core.decide.fusion.contest import CONFIDENCE_TOLERANCE
 from swarm_consensus.core.decide.fusion.drift import Drift
+from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE
 from swarm_consensus.core.decide.policy.policy import Policies, Policy
 from swarm_consensus.core.decide.values.timers import SubjectTimers
 from swarm_consensus.core.decide.values.types import Decision, Status, is_proposed, withdrawn

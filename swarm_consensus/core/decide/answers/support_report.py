@@ -7,7 +7,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.answers.support import SUPPORTS_MAX
-from swarm_consensus.core.decide.fusion.contest import Contest
+from swarm_consensus.core.decide.fusion.shortlist import Shortlist
 from swarm_consensus.core.decide.values.estimates import MAGNITUDE_MAX, QUANTITIES_MAX
 
 # A report should fit into one packet.
@@ -48,12 +48,12 @@ class SupportReport:
     The leader's evidence on one committed subject.
 
     :param supports: the support for the recent labels, the newest last.
-    :param contest: the reduced pool; None if the subject is closed, or its rule is no pool.
+    :param shortlist: the top labels; None if the subject is closed, or its rule is no pool.
     :param objection: None unless the evidence is against the decision.
     """
 
     subject: str
     labels_hash: int
     supports: Annotated[tuple[ReportedSupport, ...], Bounds(length_max=SUPPORTS_MAX)]
-    contest: Contest | None
+    shortlist: Shortlist | None
     objection: ReportedObjection | None = None

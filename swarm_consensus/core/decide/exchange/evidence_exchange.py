@@ -170,7 +170,7 @@ class EvidenceExchange(Feature):
         )
         self._reports = SupportReports(core, self.pace)
         self._own_beliefs = OwnBeliefs(
-            core, contest=self._reports.leading_labels_fusion, send=self._send_own_belief
+            core, shortlist=self._reports.shortlist, send=self._send_own_belief
         )
         self.present = PresentRobots(
             core,

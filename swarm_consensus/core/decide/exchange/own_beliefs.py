@@ -5,9 +5,9 @@ Chooses which beliefs of this robot enter the tables, its own and those of its p
 sends. A chosen belief becomes *evidence*: it goes through `DecisionCoordinator.add_evidence` into
 this robot's table (core/decide/fusion/table.py), and through the callback `send` to the peers.
 
-A belief *matters* if it could change the fused label or confidence, which a `Contest` tells: the
-fusion, reduced to the leading labels (core/decide/fusion/contest.py). It is sent at once. Any other
-is withheld, and the newest is sent as a *renewal* well before the previous one expires. Each
+A belief *matters* if it could change the fused label or confidence, which a `Shortlist` tells: the
+fusion, reduced to the leading labels (core/decide/fusion/shortlist.py). It is sent at once. Any
+other is withheld, and the newest is sent as a *renewal* well before the previous one expires. Each
 message stands alone, and carries the age of its own image, so a loss or a restart needs no special
 repair.
 """
@@ -24,9 +24,9 @@ from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
 from swarm_consensus.core.decide.coordinator import SUBJECT_CHARACTERS_MAX
-from swarm_consensus.core.decide.fusion.contest import CONFIDENCE_TOLERANCE, NARROW, Contest
 from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
 from swarm_consensus.core.decide.fusion.rules import design_effect, normalise
+from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, NARROW, Shortlist
 from swarm_consensus.core.decide.fusion.summary import (
     WHOLE_LABELS_MAX,
     BeliefSummary,
@@ -100,7 +100,7 @@ class OwnBeliefs:
     """
     The newest belief of this robot on each open subject.
 
-    :param contest: returns the swarm's reduced pool of a subject, given the time.
+    :param shortlist: returns the swarm's shortlist of a subject, given the time.
     :param send: passes a belief to the peers.
     """
 
@@ -108,14 +108,14 @@ class OwnBeliefs:
         self,
         core: Core,
         *,
-        contest: Callable[[str, int], Contest | None],
+        shortlist: Callable[[str, int], Shortlist | None],
         send: Callable[[OutgoingBelief], None],
     ) -> None:
         self._config = core.config
         self._incarnation = core.boot.incarnation
         self._coordinator = core.coordinator
         self._touched = core.touched
-        self._contest = contest
+        self._shortlist = shortlist
         self._send = send
         # A belief without a hash has the labels of swarm.yaml, also after a model was pushed.
         self._hashes = {policy.name: policy.labels_hash for policy in core.config.policies}
@@ -189,16 +189,16 @@ class OwnBeliefs:
         if form is _Form.ALWAYS_WHOLE:
             self._store_and_send(stream, stream.newest, None, now_ns)
             return
-        contest = self._contest(subject, now_ns) if _is_pooled(policy) else None
+        shortlist = self._shortlist(subject, now_ns) if _is_pooled(policy) else None
         candidate = stream.newest
         summary = None
         lacks_detail = False
         if form is _Form.SUMMARY:
             best = min(
-                (NARROW if contest is None else contest.required_summary_detail).own,
+                (NARROW if shortlist is None else shortlist.required_summary_detail).own,
                 len(policy.labels),
             )
-            wanted = [] if contest is None else list(contest.contenders)
+            wanted = [] if shortlist is None else list(shortlist.contenders)
             if sent is not None:
                 is_exact = sent.bounds.is_exact
                 lacks_detail = not sent.is_summary or int(is_exact.sum()) < best
@@ -207,7 +207,7 @@ class OwnBeliefs:
             summary = summarize(candidate.bounds, best=best, wanted=wanted)
             bounds = summary_bounds(summary, len(policy.labels))
             candidate = HeldBelief(candidate.evidence, candidate.born_ns, bounds)
-        if sent is None or lacks_detail or _matters(candidate, sent, contest, policy, now_ns):
+        if sent is None or lacks_detail or _matters(candidate, sent, shortlist, policy, now_ns):
             self._store_and_send(stream, candidate, summary, now_ns)
         elif stream.withheld and now_ns >= stream.renewal_ns:
             self._store_and_send(stream, candidate, summary, now_ns, is_routine=stream.withheld > 1)
@@ -281,7 +281,7 @@ def _may_refine(stream: _Stream, sent: HeldBelief | None) -> bool:
 
 
 def _matters(
-    new: HeldBelief, sent: HeldBelief, contest: Contest | None, policy: Policy, now_ns: int
+    new: HeldBelief, sent: HeldBelief, shortlist: Shortlist | None, policy: Policy, now_ns: int
 ) -> bool:
     """Return whether the tables need a belief that would replace `sent`."""
     if new.evidence.weight != sent.evidence.weight:
@@ -293,8 +293,8 @@ def _matters(
         return True
     if policy.fusion == ANY:
         return _changes_sighting(new, sent, policy, now_ns)
-    if contest is not None:
-        return _changes_fusion(new, sent, contest, policy, now_ns)
+    if shortlist is not None:
+        return _changes_fusion(new, sent, shortlist, policy, now_ns)
     if policy.level is Level.AGREED:
         # The confidence comes from ballots, which carry the whole newest belief.
         has_new_label = new.bounds.upper.argmax() != sent.bounds.upper.argmax()
@@ -327,32 +327,36 @@ def _changes_sighting(new: HeldBelief, sent: HeldBelief, policy: Policy, now_ns:
 
 
 def _changes_fusion(
-    new: HeldBelief, sent: HeldBelief, contest: Contest, policy: Policy, now_ns: int
+    new: HeldBelief, sent: HeldBelief, shortlist: Shortlist, policy: Policy, now_ns: int
 ) -> bool:
     """
     Return whether the new belief must replace the one that was sent.
 
     It must if it noticeably lowers the confidence or the guessed label, may complete a decision, or
-    may change whether the robots reject the leading label. contest.py explains the method.
+    may change whether the robots reject the leading label. `Shortlist` has the method.
     """
-    divisor = design_effect(contest.robots, policy.correlation)
+    divisor = design_effect(shortlist.robots, policy.correlation)
     new_weight = new.weight(policy, now_ns) / divisor
     sent_weight = sent.weight(policy, now_ns) / divisor
-    after = new_weight * contest.score_terms(policy.fusion, new.bounds)
-    before = sent_weight * contest.score_terms(policy.fusion, sent.bounds)
-    if not contest.is_negligible_change(policy.fusion, after - before, policy.confidence):
+    after = new_weight * shortlist.score_terms(policy.fusion, new.bounds)
+    before = sent_weight * shortlist.score_terms(policy.fusion, sent.bounds)
+    if not shortlist.is_negligible_change(policy.fusion, after - before, policy.confidence):
         return True
-    if contest.guess is not None:
-        fall = np.exp(sent.bounds.lower[contest.guess]) - np.exp(new.bounds.lower[contest.guess])
+    if shortlist.guess is not None:
+        fall = np.exp(sent.bounds.lower[shortlist.guess]) - np.exp(
+            new.bounds.lower[shortlist.guess]
+        )
         if fall > CONFIDENCE_TOLERANCE:
             return True
     # The end of a rejection can wait, unless it gives a decision.
-    if contest.guess is None or contest.confidence(policy.fusion) >= policy.confidence:
-        backing = contest.backing_term(new.bounds, new_weight)
-        if contest.may_flip_rejection(backing - contest.backing_term(sent.bounds, sent_weight)):
+    if shortlist.guess is None or shortlist.confidence(policy.fusion) >= policy.confidence:
+        backing = shortlist.backing_term(new.bounds, new_weight)
+        if shortlist.may_flip_rejection(backing - shortlist.backing_term(sent.bounds, sent_weight)):
             return True
     # The exact value of a contender replaces a bound, which may have held the confidence down.
-    was_bound = np.flatnonzero(~sent.bounds.is_exact[list(contest.contenders)])
+    was_bound = np.flatnonzero(~sent.bounds.is_exact[list(shortlist.contenders)])
     gain = np.zeros_like(after)
     gain[was_bound] = (after - before)[was_bound]
-    return bool(np.abs(contest.probability_shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE)
+    return bool(
+        np.abs(shortlist.probability_shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE
+    )

@@ -2,7 +2,7 @@
 The leader's reports to the learners of a large swarm, which hold no tables (evidence_receivers.py).
 
 A learner needs the support of each committed decision, to tell its age and let it expire, and the
-objection to it, to withdraw it. It also needs the reduced pool, to tell whether its beliefs matter.
+objection to it, to withdraw it. It also needs the shortlist, to tell whether its beliefs matter.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from swarm_consensus.core.decide.answers.support_report import (
 )
 from swarm_consensus.core.decide.exchange.own_beliefs import RENEWAL_NS_MIN, RENEWALS_PER_LIFE
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
-from swarm_consensus.core.decide.fusion.contest import CONFIDENCE_TOLERANCE, Contest
 from swarm_consensus.core.decide.fusion.drift import Drift
+from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, Shortlist
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.timers import SubjectTimers
 from swarm_consensus.core.decide.values.types import Level
@@ -41,7 +41,7 @@ class _Reported:
 
     sent_ns: int
     firm_label: str
-    contest: Contest | None
+    shortlist: Shortlist | None
     objection_due_ns: int | None
 
 
@@ -55,8 +55,8 @@ class SupportReports:
         self._objections = core.coordinator.support.objections
         self._reported: dict[str, _Reported] = {}
         self._timers = SubjectTimers()
-        # The leader's contest of each subject that is open here.
-        self._contests: dict[str, Contest] = {}
+        # The leader's shortlist of each subject that is open here.
+        self._shortlists: dict[str, Shortlist] = {}
 
     # -- learner -----------------------------------------------------------------------------------
 
@@ -69,21 +69,21 @@ class SupportReports:
         if policy is None or report.labels_hash != policy.labels_hash:
             coordinator.dropped['WRONG_LABELS'] += 1
             return
-        if report.contest is not None and not report.contest.is_valid_for(len(policy.labels)):
+        if report.shortlist is not None and not report.shortlist.is_valid_for(len(policy.labels)):
             coordinator.dropped['MALFORMED'] += 1
             return
         for told in report.supports:
             coordinator.support.record(report.subject, _as_support(told, now_ns))
         objection = _as_objection(report.objection, now_ns)
         coordinator.support.objections.adopt(report.subject, objection, now_ns)
-        if report.contest is not None and report.subject in coordinator.subjects.open:
-            self._contests[report.subject] = report.contest
+        if report.shortlist is not None and report.subject in coordinator.subjects.open:
+            self._shortlists[report.subject] = report.shortlist
             self._core.touched.add(report.subject)
 
-    def leading_labels_fusion(self, subject: str, now_ns: int) -> Contest | None:
-        """Return the reduced pool of the swarm's evidence, as far as this robot knows it."""
+    def shortlist(self, subject: str, now_ns: int) -> Shortlist | None:
+        """Return the shortlist of the swarm's evidence, as far as this robot knows it."""
         policy = self._coordinator.policy(subject)
-        reported = self._contests.get(subject) if self._coordinator.has_partial_evidence else None
+        reported = self._shortlists.get(subject) if self._coordinator.has_partial_evidence else None
         # A pushed model may have changed the labels since the report.
         if (
             reported is not None
@@ -91,11 +91,11 @@ class SupportReports:
             and reported.is_valid_for(len(policy.labels))
         ):
             return reported
-        return self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
+        return self._coordinator.subjects.shortlist(subject, now_ns)
 
     def close(self, subject: str) -> None:
         """Drop the state of a subject that is no longer open; its last report is still sent."""
-        self._contests.pop(subject, None)
+        self._shortlists.pop(subject, None)
         self._reported.pop(subject, None)
 
     # -- leader ------------------------------------------------------------------------------------
@@ -132,10 +132,10 @@ class SupportReports:
             supports = self._coordinator.support.recent_supports(subject)
             if policy is None or not supports:
                 continue
-            contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
+            shortlist = self._coordinator.subjects.shortlist(subject, now_ns)
             told = tuple(_as_reported(support, now_ns) for support in supports)
             objection = _as_reported_objection(self._objections.get(subject), is_crowded, now_ns)
-            report = SupportReport(subject, policy.labels_hash, told, contest, objection)
+            report = SupportReport(subject, policy.labels_hash, told, shortlist, objection)
             size_bytes = len(MESSAGES.encode(report))
             if is_crowded and sent_bytes and sent_bytes + size_bytes > PAYLOAD_BYTES:
                 for waiting in subjects[place:]:
@@ -144,7 +144,7 @@ class SupportReports:
             core.sender.offer(report, learners, f'support {subject}')
             sent_bytes += size_bytes
             if subject in self._coordinator.subjects.open:
-                self._record_report(subject, policy, supports[-1], contest, now_ns)
+                self._record_report(subject, policy, supports[-1], shortlist, now_ns)
         if sent_bytes:
             self._pace.reports.spend(airtime_ns(sent_bytes, len(learners)), now_ns)
             if is_crowded:
@@ -160,23 +160,28 @@ class SupportReports:
         reported = self._reported.get(subject)
         if _is_new_answer(self._newest_confident_label(subject), reported, policy):
             return now_ns
-        contest = self._coordinator.subjects.leading_labels_fusion(subject, now_ns)
+        shortlist = self._coordinator.subjects.shortlist(subject, now_ns)
         if reported is not None and (
-            _has_moved(contest, reported.contest, policy)
+            _has_moved(shortlist, reported.shortlist, policy)
             or reported.objection_due_ns != self._objection_due_ns(subject)
         ):
             return min(routine_ns, reported.sent_ns + stretch * self._core.config.belief_resend_ns)
         return routine_ns
 
     def _record_report(
-        self, subject: str, policy: Policy, newest: Support, contest: Contest | None, now_ns: int
+        self,
+        subject: str,
+        policy: Policy,
+        newest: Support,
+        shortlist: Shortlist | None,
+        now_ns: int,
     ) -> None:
         """Remember what the learners were told, and plan the repeat that an expiry needs."""
         core = self._core
         before = self._reported.get(subject)
         firm_label = self._newest_confident_label(subject)
         self._reported[subject] = _Reported(
-            now_ns, firm_label, contest, self._objection_due_ns(subject)
+            now_ns, firm_label, shortlist, self._objection_due_ns(subject)
         )
         life_ns = newest.born_ns + policy.expires_after_ns - now_ns
         if policy.expires_after_ns and life_ns > 0:
@@ -241,12 +246,12 @@ def _is_new_answer(firm_label: str, reported: _Reported | None, policy: Policy) 
     return before != firm_label and not policy.is_same_answer(before, firm_label)
 
 
-def _has_moved(contest: Contest | None, before: Contest | None, policy: Policy) -> bool:
-    if contest is None or before is None:
+def _has_moved(shortlist: Shortlist | None, before: Shortlist | None, policy: Policy) -> bool:
+    if shortlist is None or before is None:
         return False
-    change = contest.confidence(policy.fusion) - before.confidence(policy.fusion)
-    has_new_form = (contest.contenders[0], contest.required_summary_detail) != (
+    change = shortlist.confidence(policy.fusion) - before.confidence(policy.fusion)
+    has_new_form = (shortlist.contenders[0], shortlist.required_summary_detail) != (
         before.contenders[0],
         before.required_summary_detail,
     )
-    return has_new_form or contest.guess != before.guess or abs(change) > CONFIDENCE_TOLERANCE
+    return has_new_form or shortlist.guess != before.guess or abs(change) > CONFIDENCE_TOLERANCE

@@ -22,7 +22,7 @@ from enum import Enum
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.fusion.absences import AbsentRobots
-from swarm_consensus.core.decide.fusion.contest import Contest
+from swarm_consensus.core.decide.fusion.shortlist import Shortlist
 from swarm_consensus.core.decide.fusion.summary import BeliefBounds
 from swarm_consensus.core.decide.fusion.table import AgreedRule, BeliefTable, Fused, HeldBelief
 from swarm_consensus.core.decide.policy.policy import Policies, Policy
@@ -423,10 +423,10 @@ class Subjects:
         opened = self._open.get(subject)
         return None if opened is None else opened.table.fused(opened.policy, now_ns)
 
-    def leading_labels_fusion(self, subject: str, now_ns: int) -> Contest | None:
-        """Return the reduced pool of the locally held evidence, if there is one."""
+    def shortlist(self, subject: str, now_ns: int) -> Shortlist | None:
+        """Return the shortlist of the locally held evidence, if there is one."""
         opened = self._open.get(subject)
-        return None if opened is None else opened.table.leading_labels_fusion(opened.policy, now_ns)
+        return None if opened is None else opened.table.shortlist(opened.policy, now_ns)
 
     def quorum_fusion(self, subject: str, now_ns: int) -> Fused | None:
         """Return the swarm's fused evidence if a quorum has contributed, or else None."""

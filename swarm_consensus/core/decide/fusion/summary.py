@@ -2,7 +2,7 @@
 Summaries of beliefs with many labels, and the bounds that they give on each label.
 
 A summary has the exact probability of a few labels. Of the others, the *rest*, it has the smallest
-probability and some norms. That is enough to bound the fused confidence from below (contest.py).
+probability and some norms. That is enough to bound the fused confidence from below (shortlist.py).
 All numbers are natural logarithms.
 """
 

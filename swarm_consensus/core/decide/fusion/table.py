@@ -16,7 +16,6 @@ from dataclasses import dataclass
 import numpy as np
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.fusion.contest import Contest, contest_of
 from swarm_consensus.core.decide.fusion.contradiction import BestLabel, unless_rejected
 from swarm_consensus.core.decide.fusion.drift import Drift, TimedRow, Track, drift_of, with_newest
 from swarm_consensus.core.decide.fusion.number_fusion import WeightedRow, fuse_numbers
@@ -29,6 +28,7 @@ from swarm_consensus.core.decide.fusion.rules import (
     normalise,
     spread,
 )
+from swarm_consensus.core.decide.fusion.shortlist import Shortlist, shortlist_of
 from swarm_consensus.core.decide.fusion.summary import BeliefBounds, exact_bounds
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.rule_names import ANY, POOLS
@@ -125,7 +125,7 @@ class _FusionCache:
     leading: BestLabel | None = None
     spread: float = -1.0
     drifts: tuple[Drift, ...] = ()
-    contest: Contest | None = None
+    shortlist: Shortlist | None = None
 
 
 class BeliefTable:
@@ -197,15 +197,15 @@ class BeliefTable:
             return None
         return cached.oldest_born_ns + policy.evidence_age_max_ns + 1
 
-    def leading_labels_fusion(self, policy: Policy, now_ns: int) -> Contest | None:
+    def shortlist(self, policy: Policy, now_ns: int) -> Shortlist | None:
         """Return the fusion of the leading labels; None without beliefs or a rule of POOLS."""
         cached = self._cached_unexpired_beliefs(policy, now_ns)
-        if cached.contest is None and cached.beliefs and policy.labels and policy.fusion in POOLS:
+        if cached.shortlist is None and cached.beliefs and policy.labels and policy.fusion in POOLS:
             bounds = [belief.bounds for belief in cached.beliefs.values()]
             divisor = design_effect(len(bounds), policy.correlation)
             weights = _weights(cached, policy, now_ns) / divisor
-            cached.contest = contest_of(policy.fusion, bounds, weights)
-        return cached.contest
+            cached.shortlist = shortlist_of(policy.fusion, bounds, weights)
+        return cached.shortlist
 
     def _cached_unexpired_beliefs(self, policy: Policy, now_ns: int) -> _FusionCache:
         limit_ns = policy.evidence_age_max_ns
@@ -253,9 +253,9 @@ class BeliefTable:
     ) -> BestLabel:
         beliefs = cached.beliefs.values()
         has_summary = any(belief.is_summary for belief in beliefs)
-        if has_summary and (contest := self.leading_labels_fusion(policy, now_ns)) is not None:
-            best = BestLabel(contest.contenders[0], contest.confidence(policy.fusion))
-            if contest.guess is None:
+        if has_summary and (shortlist := self.shortlist(policy, now_ns)) is not None:
+            best = BestLabel(shortlist.contenders[0], shortlist.confidence(policy.fusion))
+            if shortlist.guess is None:
                 return best
             probabilities = np.exp([belief.bounds.lower for belief in beliefs])
         else:

@@ -22,8 +22,9 @@ Both ends of a link number their *sessions*, and a flow counts only in a session
 robot that drops a link or restarts opens a new session, and the partner then reverses the old flow.
 Input changes are added as differences.
 
-The number of robots is the ratio of the components `count` and `root`. Only the root, the first
-live robot by name, contributes 1 to the latter. Heartbeats sent with the shares identify the root
+The last component is the push-sum *weight*, by which the others are divided. Only the root, the
+first live robot by name, contributes 1 to it, so the ratios are sums and not averages. The
+component `count` thus gives the number of robots. Heartbeats sent with the shares identify the root
 and reveal its failure. Messages have a constant size: with many partners, each round serves a
 subset in turn.
 """
@@ -55,7 +56,8 @@ Mass = NDArray[np.int64]
 
 # Fixed-point value of 1; large enough that a millionth of it is still a million units.
 UNIT = 2**32
-ROOT_UNIT = 2**44
+# The same for `count` and the push-sum weight.
+COUNT_UNIT = 2**44
 
 
 @value
@@ -90,12 +92,12 @@ class AveragingConfig:
 
 def sums_of(mass: Mass) -> NDArray[np.float64] | None:
     """Return the sums estimated from a robot's mass (see `Averaging.sums`)."""
-    root = int(mass[-1])
-    if root <= 0:
+    weight = int(mass[-1])
+    if weight <= 0:
         return None
-    sums = mass[:-1] / (root / ROOT_UNIT)
+    sums = mass[:-1] / (weight / COUNT_UNIT)
     sums[:-1] /= UNIT
-    sums[-1] /= ROOT_UNIT
+    sums[-1] /= COUNT_UNIT
     return np.asarray(sums, dtype=np.float64)
 
 
@@ -127,7 +129,7 @@ class Averaging:
     :param neighbours: the robots in radio range.
     :param sessions: source of link session numbers, unique within this boot.
     :param now: ticks since the boot.
-    :ivar mass: one entry per component, then `count` and `root`.
+    :ivar mass: one entry per component, then `count` and the push-sum weight.
     :ivar links: links by partner.
     :ivar dropped: number of invalid messages from peers, by reason.
     """
@@ -156,7 +158,7 @@ class Averaging:
         self._partners = PartnerSelection(neighbours, config.shares_max)
         self._root = RootElection(self._index, config.incarnation, config.round_ticks, now)
         self._oldest = OldestInput(self._index)
-        self._set_unit_mass_if_root()
+        self._update_weight()
 
     # -- queries -----------------------------------------------------------------------------------
 
@@ -174,7 +176,7 @@ class Averaging:
         """
         Return the estimated sum of each component, and the number of robots with an input.
 
-        :returns: shape (width + 1,), in units of 1; None if no root mass has arrived yet.
+        :returns: shape (width + 1,), in units of 1; None while the push-sum weight is not positive.
         """
         return sums_of(self.mass)
 
@@ -201,7 +203,7 @@ class Averaging:
         self._oldest.own = None
         if vector is not None:
             new[:-2] = np.rint(vector * UNIT).astype(np.int64)
-            new[-2] = ROOT_UNIT
+            new[-2] = COUNT_UNIT
             self._oldest.own = self._now - -(-age_us // self.config.tick_us)
         self.mass += new - self._input
         self._input = new
@@ -287,12 +289,12 @@ class Averaging:
     # -- root and oldest input ---------------------------------------------------------------------
 
     def _on_root_heartbeat(self) -> None:
-        self._set_unit_mass_if_root()
+        self._update_weight()
         self._oldest.enter_window(self._root.index, self._root.epoch)
 
-    def _set_unit_mass_if_root(self) -> None:
-        """Set the `root` component to 1 at the root and 0 elsewhere."""
-        wanted = ROOT_UNIT if self._root.index == self._index else 0
+    def _update_weight(self) -> None:
+        """Set the input of the push-sum weight to 1 at the root and 0 elsewhere."""
+        wanted = COUNT_UNIT if self._root.index == self._index else 0
         self.mass[-1] += wanted - int(self._input[-1])
         self._input[-1] = wanted
 

@@ -8,8 +8,8 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.decide.exchange.own_beliefs import REFINEMENTS_MAX
 from swarm_consensus.core.decide.fusion.averages import bounded
-from swarm_consensus.core.decide.fusion.contest import CONFIDENCE_TOLERANCE, NARROW, contest_of
 from swarm_consensus.core.decide.fusion.rules import fuse
+from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, NARROW, shortlist_of
 from swarm_consensus.core.decide.fusion.summary import (
     WHOLE_LABELS_MAX,
     exact_bounds,
@@ -34,22 +34,22 @@ def random_beliefs(random):
     return logits, weights
 
 
-def as_sent(row, contest=None):
+def as_sent(row, shortlist=None):
     whole = exact_bounds(row)
     if len(row) <= WHOLE_LABELS_MAX:
         return whole
-    best = (contest.required_summary_detail if contest else NARROW).own
-    summary = summarize(whole, best=best, wanted=contest.contenders if contest else ())
+    best = (shortlist.required_summary_detail if shortlist else NARROW).own
+    summary = summarize(whole, best=best, wanted=shortlist.contenders if shortlist else ())
     return summary_bounds(summary, len(row))
 
 
 def refined(rule, logits, weights):
-    """Return the summaries and their contest, after the robots have listed the contenders."""
-    contest = None
+    """Return the summaries and their shortlist, after the robots have listed the contenders."""
+    shortlist = None
     for _ in range(1 + REFINEMENTS_MAX):
-        sent = [as_sent(row, contest) for row in logits]
-        contest = contest_of(rule, sent, weights)
-    return sent, contest
+        sent = [as_sent(row, shortlist) for row in logits]
+        shortlist = shortlist_of(rule, sent, weights)
+    return sent, shortlist
 
 
 def full_fusion(rule, logits, weights):
@@ -64,10 +64,10 @@ def test_summaries_are_never_surer_than_full_beliefs(rule, seed):
         logits, weights = random_beliefs(random)
         # Some robots send whole beliefs.
         sent = [exact_bounds(row) if random.random() < 0.2 else as_sent(row) for row in logits]
-        contest = contest_of(rule, sent, weights)
-        true = full_fusion(rule, logits, weights)[contest.contenders[0]]
-        assert contest.is_valid_for(logits.shape[1])
-        assert contest.confidence(rule) <= true + ROUNDING
+        shortlist = shortlist_of(rule, sent, weights)
+        true = full_fusion(rule, logits, weights)[shortlist.contenders[0]]
+        assert shortlist.is_valid_for(logits.shape[1])
+        assert shortlist.confidence(rule) <= true + ROUNDING
 
 
 @seeds(5)
@@ -78,8 +78,8 @@ def test_all_withheld_changes_together_stay_within_the_tolerance(rule, seed):
     errors = []
     for _ in range(12):
         logits, weights = random_beliefs(random)
-        sent, contest = refined(rule, logits, weights)
-        leading = contest.contenders[0]
+        sent, shortlist = refined(rule, logits, weights)
+        leading = shortlist.contenders[0]
         direction = random.normal(size=logits.shape[1]) * 0.1
         direction[random.integers(len(direction))] = 1.0
         direction[leading] = -1.0
@@ -87,11 +87,11 @@ def test_all_withheld_changes_together_stay_within_the_tolerance(rule, seed):
         for robot, weight in enumerate(weights):
             for step in 4.0 * 0.5 ** np.arange(12):
                 moved = newest[robot] + step * direction
-                scores = contest.score_terms(rule, as_sent(moved, contest))
-                change = weight * (scores - contest.score_terms(rule, sent[robot]))
-                if contest.is_negligible_change(rule, change, required=0.9):
+                scores = shortlist.score_terms(rule, as_sent(moved, shortlist))
+                change = weight * (scores - shortlist.score_terms(rule, sent[robot]))
+                if shortlist.is_negligible_change(rule, change, required=0.9):
                     newest[robot] = moved
-        errors.append(contest.confidence(rule) - full_fusion(rule, newest, weights)[leading])
+        errors.append(shortlist.confidence(rule) - full_fusion(rule, newest, weights)[leading])
     assert CONFIDENCE_TOLERANCE / 2 < max(errors) <= CONFIDENCE_TOLERANCE + ROUNDING
 
 
@@ -102,10 +102,10 @@ def test_summaries_of_sharp_beliefs_lose_almost_no_confidence(best_labels, rule,
     logits = np.random.default_rng(seed).normal(size=(len(best_labels), 1000))
     logits[range(len(best_labels)), best_labels] = 9.0
     weights = np.ones(len(logits))
-    _, contest = refined(rule, logits, weights)
-    assert contest.contenders[0] == 7
+    _, shortlist = refined(rule, logits, weights)
+    assert shortlist.contenders[0] == 7
     true = full_fusion(rule, logits, weights)[7]
-    assert contest.confidence(rule) == pytest.approx(true, abs=CONFIDENCE_TOLERANCE)
+    assert shortlist.confidence(rule) == pytest.approx(true, abs=CONFIDENCE_TOLERANCE)
 
 
 @pytest.mark.parametrize(

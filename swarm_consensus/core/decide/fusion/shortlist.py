@@ -1,5 +1,5 @@
 """
-A pool reduced to the few labels that can win, the *contenders*, and one score for all others.
+The *shortlist*: a pool reduced to its top labels, the *contenders*, and one score for all others.
 
 It serves two purposes, for the rules `log_linear` and `linear`:
 
@@ -61,9 +61,9 @@ CONTENDERS_MAX = WIDE.of_pool + WIDE.of_robots
 
 
 @value
-class Contest:
+class Shortlist:
     """
-    The reduced pool of a subject.
+    The top labels of a subject, with their pooled scores.
 
     :param contenders: label indexes, the leading label first.
     :param sums: the weighted sum of the robots' scores for each contender, and then for all other
@@ -88,7 +88,7 @@ class Contest:
         return WIDE if self.is_wide else NARROW
 
     def is_valid_for(self, labels: int) -> bool:
-        """Return whether a peer's contest is valid for a subject with so many labels."""
+        """Return whether a peer's shortlist is valid for a subject with so many labels."""
         count = len(self.contenders)
         return (
             0 < len(set(self.contenders)) == count
@@ -135,9 +135,9 @@ class Contest:
         return (self.backing < 0.0) != (self.backing + self.robots * backing_change < 0.0)
 
 
-def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> Contest:
-    """Return the contest of at least one belief."""
-    narrow = _contest(rule, beliefs, weights, NARROW)
+def shortlist_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> Shortlist:
+    """Return the shortlist of at least one belief."""
+    narrow = _shortlist(rule, beliefs, weights, NARROW)
     has_others = len(narrow.sums) > len(narrow.contenders)
     if rule == 'linear' or not has_others:
         return narrow
@@ -146,13 +146,13 @@ def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> C
     lower = np.array([belief.lower[list(narrow.contenders)] for belief in beliefs])
     has_favourite = normalise(weights @ lower)[0] > 0.5
     if has_dissent and others_matter and has_favourite:
-        return _contest(rule, beliefs, weights, WIDE)
+        return _shortlist(rule, beliefs, weights, WIDE)
     return narrow
 
 
-def _contest(
+def _shortlist(
     rule: str, beliefs: Sequence[BeliefBounds], weights: Floats, detail: Detail
-) -> Contest:
+) -> Shortlist:
     contenders = _contenders(rule, beliefs, weights, detail)
     weight = float(weights.sum())
     sums = weights @ np.array([_scores(rule, belief, contenders, weight) for belief in beliefs])
@@ -160,7 +160,7 @@ def _contest(
     guess = None
     if of_leader < 0.0:
         guess = int((weights @ np.exp([belief.lower for belief in beliefs])).argmax())
-    return Contest(
+    return Shortlist(
         contenders=tuple(contenders),
         sums=tuple(sums.tolist()),
         weight=weight,
