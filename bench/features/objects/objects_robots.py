@@ -16,8 +16,8 @@ import numpy as np
 
 from bench.features.objects.objects_data import ROBOTS, Floats, Recording
 from swarm_consensus.core.decide.protocol.messages import RelayItem
-from swarm_consensus.core.decide.protocol.relay import FOR_EVER, KNOWN, Relay
-from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
+from swarm_consensus.core.decide.protocol.relay import KNOWN, Relay
+from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
 from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.features.mapping.objects.map.absences import Visibility
 from swarm_consensus.features.mapping.objects.map.object_map import MapSettings

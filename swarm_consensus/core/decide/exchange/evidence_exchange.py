@@ -61,8 +61,8 @@ from swarm_consensus.core.decide.protocol.messages import (
     Shares,
     Vector,
 )
-from swarm_consensus.core.decide.protocol.relay import FOR_EVER, KNOWN, REFUSED, Relay
-from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
+from swarm_consensus.core.decide.protocol.relay import KNOWN, REFUSED, Relay
+from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
 from swarm_consensus.core.decide.values.rule_names import POOLS
 from swarm_consensus.core.decide.values.types import Gossip, Level, RobotEvidence
 from swarm_consensus.core.health.finding import Finding

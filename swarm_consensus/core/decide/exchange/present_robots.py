@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.decide.protocol.relay import FOR_EVER, Relay
+from swarm_consensus.core.decide.protocol.relay import Relay
+from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.loop.interface.core import Core
 

@@ -17,10 +17,9 @@ tick and one vector per topic and hello interval.
 
 from __future__ import annotations
 
-from collections import Counter, OrderedDict
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
-import heapq
 from random import Random
 
 from swarm_consensus.core.decide.protocol.effects import FusionEffects, FusionSend
@@ -37,14 +36,14 @@ from swarm_consensus.core.decide.protocol.messages import (
 )
 from swarm_consensus.core.decide.protocol.neighbours import Neighbours
 from swarm_consensus.core.decide.protocol.relay_records import (
+    FOR_EVER,
     KnownItem,
     RelayConfig,
+    RelayStore,
     RelayTopic,
-    item_hash,
 )
 
 # Special results of `admit`, which otherwise returns an item's lifetime in ticks.
-FOR_EVER = 2**62
 KNOWN = 0  # not live, but its version is recorded so that peers do not resend it
 REFUSED = -1  # treated as never received
 
@@ -89,12 +88,8 @@ class Relay:
         self.hello_ticks = config.hello_ticks
         self.dropped: Counter[str] = Counter()
         self.for_voters: Callable[[str], bool] | None = None
-        self._topics: OrderedDict[str, RelayTopic] = OrderedDict()
-        self._pending: set[tuple[str, str]] = set()
-        self._vectors: set[str] = set()
-        # (expiry tick, topic, origin, version) of items with a limited lifetime.
-        self._expiries: list[tuple[int, str, str, Version]] = []
-        self._live = 0
+        self._store = RelayStore(config.topics_max)
+        self._topics = self._store.topics
         self._own: Version = (config.incarnation, 0)
         self._outbox: list[FusionSend] = []
         self._now = 0
@@ -113,29 +108,21 @@ class Relay:
     @property
     def has_items_to_relay(self) -> bool:
         """Return whether items are waiting to be relayed."""
-        return bool(self._pending)
+        return bool(self._store.pending)
 
     def live_items(self, topic: str) -> dict[str, RelayItem]:
         """Return a topic's live items with their current age, by robot."""
-        state = self._topics.get(topic)
-        if state is None:
-            return {}
-        return {
-            origin: self._with_current_age(known)
-            for origin, known in state.known.items()
-            if known.item is not None
-        }
+        known = self._topics[topic].known if topic in self._topics else {}
+        return {robot: self._with_current_age(each) for robot, each in known.items() if each.item}
 
     def knows(self, item: RelayItem) -> bool:
         """Return whether an item, or a newer one of its origin, has been admitted."""
-        state = self._topics.get(item.topic)
-        known = None if state is None else state.known.get(item.origin)
+        known = self._store.find(item.topic, item.origin)
         return known is not None and known.version >= item.version
 
     def item_to_send(self, topic: str, origin: str) -> RelayItem | None:
         """Return a live item with its current age, unless it lacks its origin's signature."""
-        state = self._topics.get(topic)
-        known = None if state is None else state.known.get(origin)
+        known = self._store.find(topic, origin)
         if known is None or known.item is None or not self._vouch_for(known):
             return None
         return self._with_current_age(known)
@@ -168,9 +155,9 @@ class Relay:
     def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until the next timer fires."""
         due = self._hello_due
-        for topic, origin in self._pending:
+        for topic, origin in self._store.pending:
             due = min(due, self._topics[topic].known[origin].due)
-        for topic in self._vectors:
+        for topic in self._store.vectors:
             due = min(due, self._topics[topic].vector_due)
         return max(1, due - self._now)
 
@@ -225,10 +212,7 @@ class Relay:
 
     def forget(self, topic: str) -> None:
         """Release a topic's items, keeping their versions so they are not fetched again."""
-        state = self._topics.get(topic)
-        if state is not None:
-            for origin, known in state.known.items():
-                self._expire_item(topic, state, origin, known)
+        self._store.expire_topic(topic)
 
     def set_present(self, present: Collection[str]) -> None:
         """
@@ -244,7 +228,7 @@ class Relay:
         self._present = new
         for topic, state in self._topics.items():
             for origin in gone & state.known.keys():
-                self._expire_item(topic, state, origin, state.known[origin])
+                self._store.expire(topic, origin)
             for origin in back & state.known.keys():
                 if state.known[origin].item is None:
                     del state.known[origin]
@@ -263,8 +247,7 @@ class Relay:
                 return
             if item.topic not in self._topics:
                 return
-        state = self._topics.get(item.topic)
-        known = None if state is None else state.known.get(origin)
+        known = self._store.find(item.topic, origin)
         if known is not None and item.version <= known.version:
             if item.version == known.version:
                 self._on_duplicate(item.topic, known, origin, sender)
@@ -287,56 +270,9 @@ class Relay:
             self._schedule_relay(item.topic, origin, known, others)
 
     def _store_item(self, item: RelayItem, life: int) -> KnownItem:
-        """Store an item, replacing its predecessor."""
-        state = self._get_or_create_topic(item.topic)
-        self._topics.move_to_end(item.topic)
-        before = state.known.get(item.origin)
-        known = KnownItem(item.version, None, self._now)
-        state.known[item.origin] = known
-        if before is not None:
-            known.relayed = before.relayed
-            # Keep the due tick, so that a frequently replaced item is still relayed eventually.
-            known.due = before.due
-            self._expire_item(item.topic, state, item.origin, before)
         if life > 0:
-            known.item = item
-            state.digest ^= item_hash(item.origin, item.version)
-            state.live += 1
-            self._live += 1
-            if life < FOR_EVER:
-                end = (self._now + life, item.topic, item.origin, item.version)
-                heapq.heappush(self._expiries, end)
             self._hello_due = min(self._hello_due, self._now + self.hello_ticks)
-        return known
-
-    def _expire_item(self, topic: str, state: RelayTopic, origin: str, known: KnownItem) -> None:
-        """Expire an item but keep its version."""
-        self._cancel_relay(topic, origin, known)
-        if known.item is not None:
-            state.digest ^= item_hash(origin, known.version)
-            state.live -= 1
-            self._live -= 1
-            known.item = None
-
-    def _cancel_relay(self, topic: str, origin: str, known: KnownItem) -> None:
-        known.needy.clear()
-        known.due = -1
-        self._pending.discard((topic, origin))
-
-    def _get_or_create_topic(self, topic: str) -> RelayTopic:
-        """Return a topic, creating it if needed; topics without live items are evicted first."""
-        state = self._topics.get(topic)
-        if state is not None:
-            return state
-        while len(self._topics) >= self._config.topics_max:
-            idle = (name for name, other in self._topics.items() if not other.live)
-            victim = next(idle, next(iter(self._topics)))
-            self.forget(victim)
-            del self._topics[victim]
-            self._vectors.discard(victim)
-        state = RelayTopic()
-        self._topics[topic] = state
-        return state
+        return self._store.put(item, life, self._now)
 
     def _schedule_relay(
         self, topic: str, origin: str, known: KnownItem, robots: Iterable[str]
@@ -345,8 +281,8 @@ class Relay:
         known.needy.update(robots)
         known.needy.discard(origin)
         place = (topic, origin)
-        if known.needy and place not in self._pending:
-            self._pending.add(place)
+        if known.needy and place not in self._store.pending:
+            self._store.pending.add(place)
             if known.due < 0:
                 delay = self._random.randint(0, self._jitter_ticks)
                 known.due = max(self._now + delay, known.relayed + self._config.relay_ticks)
@@ -356,7 +292,7 @@ class Relay:
         if known.needy and self.for_voters is None:
             known.needy.difference_update(self.neighbours.in_range_of(speaker))
             if not known.needy:
-                self._cancel_relay(topic, origin, known)
+                self._store.cancel_relay(topic, origin, known)
 
     @property
     def _jitter_ticks(self) -> int:
@@ -374,20 +310,17 @@ class Relay:
             soon = self._now + self._random.randint(1, 1 + self._jitter_ticks)
             self._hello_due = min(self._hello_due, soon)
         for topic, digest in hello.digests:
-            state = self._topics.get(topic)
-            if state is None and not self._wants(topic):
-                continue
-            if digest != (0 if state is None else state.digest):
+            if (topic in self._topics or self._wants(topic)) and digest != self.digest(topic):
                 self._schedule_version_vector(topic)
 
     def _schedule_version_vector(self, topic: str) -> None:
-        state = self._get_or_create_topic(topic)
+        state = self._store.get_or_create(topic)
         if state.vector_due < 0:
             earliest = state.vector_sent + self.hello_ticks
             state.vector_due = max(
                 self._now + self._random.randint(0, self._jitter_ticks), earliest
             )
-            self._vectors.add(topic)
+            self._store.vectors.add(topic)
 
     def _on_version_vector(self, sender: str, vector: Vector) -> None:
         state = self._topics.get(vector.topic)
@@ -411,11 +344,11 @@ class Relay:
             elif sender in known.needy:
                 known.needy.discard(sender)
                 if not known.needy:
-                    self._cancel_relay(vector.topic, origin, known)
+                    self._store.cancel_relay(vector.topic, origin, known)
         if equal:
             # Another robot already sent an identical vector, so suppress ours.
             state.vector_due = -1
-            self._vectors.discard(vector.topic)
+            self._store.vectors.discard(vector.topic)
         elif self._lacks_items(state, theirs) and self._compares_digests(vector.topic):
             self._schedule_version_vector(vector.topic)
 
@@ -439,17 +372,11 @@ class Relay:
         :param hold_tables: the same for requested items that otherwise only voters get; by default
             `hold`.
         """
-        while self._expiries and self._expiries[0][0] <= self._now:
-            _, topic, origin, version = heapq.heappop(self._expiries)
-            state = self._topics.get(topic)
-            if state is not None and origin in state.known:
-                known = state.known[origin]
-                if known.version == version:
-                    self._expire_item(topic, state, origin, known)
+        self._store.expire_due(self._now)
         hold_tables = hold if hold_tables is None else hold_tables
-        if self._pending and not (hold and hold_tables):
+        if self._store.pending and not (hold and hold_tables):
             self._relay_due_items(hold=hold, hold_tables=hold_tables)
-        for topic in () if hold else sorted(self._vectors):
+        for topic in () if hold else sorted(self._store.vectors):
             if self._topics[topic].vector_due <= self._now:
                 self._send_version_vector(topic)
         if self._hello_due <= self._now:
@@ -468,13 +395,13 @@ class Relay:
         needy: set[str] = set()
         due = [
             (known.due, topic, origin, known)
-            for topic, origin in self._pending
+            for topic, origin in self._store.pending
             if (known := self._topics[topic].known[origin]).due <= self._now
             and not (hold if self._compares_digests(topic) else hold_tables)
         ]
         for _, topic, origin, known in sorted(due, key=lambda entry: entry[:3]):
             if not self._vouch_for(known):
-                self._cancel_relay(topic, origin, known)
+                self._store.cancel_relay(topic, origin, known)
                 continue
             item = self._with_current_age(known)
             size = _ITEM_OVERHEAD_BYTES + len(item.body) + len(item.signature)
@@ -488,7 +415,7 @@ class Relay:
             batch.append(item)
             needy |= known.needy
             known.relayed = self._now
-            self._cancel_relay(topic, origin, known)
+            self._store.cancel_relay(topic, origin, known)
         if batch:
             to = () if self.for_voters is None else tuple(sorted(needy))
             self._outbox.append(FusionSend(Items(tuple(batch)), to=to))
@@ -513,7 +440,7 @@ class Relay:
         state = self._topics[topic]
         state.vector_due = -1
         state.vector_sent = self._now
-        self._vectors.discard(topic)
+        self._store.vectors.discard(topic)
         self._outbox.append(FusionSend(self.version_vector(topic), f'vector {topic}'))
         if not state.known:
             del self._topics[topic]
@@ -530,7 +457,8 @@ class Relay:
             signs=() if self.for_voters else self.neighbours.heartbeats_to_relay(self._now),
         )
         self._outbox.append(FusionSend(hello, 'hello'))
-        ticks = self.hello_ticks if self._live else max(self.hello_ticks, self._config.idle_ticks)
+        has_items = any(state.live for state in self._topics.values())
+        ticks = self.hello_ticks if has_items else max(self.hello_ticks, self._config.idle_ticks)
         self._hello_due = self._now + ticks
 
     def _digests(self) -> tuple[tuple[str, int], ...]:

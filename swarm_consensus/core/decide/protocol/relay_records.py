@@ -1,15 +1,19 @@
-"""Relay configuration and per-topic state."""
+"""The settings of the relay (relay.py), and the store of its items."""
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from dataclasses import dataclass, field
 from functools import lru_cache
 import hashlib
+import heapq
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.protocol.messages import RelayItem, Version
 
 NEVER = -(2**62)
+# The lifetime of an item that does not expire.
+FOR_EVER = 2**62
 
 
 @value
@@ -93,8 +97,90 @@ class RelayTopic:
     vector_sent: int = NEVER
 
 
+class RelayStore:
+    """
+    The newest version of each robot on each topic, and its item while that is live.
+
+    :ivar topics: ordered from least to most recently changed.
+    :ivar pending: the topic and origin of each item that waits to be relayed.
+    :ivar vectors: the topics whose version vector waits to be sent.
+    """
+
+    def __init__(self, topics_max: int) -> None:
+        self._topics_max = topics_max
+        self.topics: OrderedDict[str, RelayTopic] = OrderedDict()
+        self.pending: set[tuple[str, str]] = set()
+        self.vectors: set[str] = set()
+        # (expiry tick, topic, origin, version) of items with a limited lifetime.
+        self._expiries: list[tuple[int, str, str, Version]] = []
+
+    def find(self, topic: str, origin: str) -> KnownItem | None:
+        """Return a robot's newest version on a topic, whether or not its item is live."""
+        state = self.topics.get(topic)
+        return None if state is None else state.known.get(origin)
+
+    def get_or_create(self, topic: str) -> RelayTopic:
+        """Return a topic, creating it if needed; topics without live items are evicted first."""
+        if topic not in self.topics:
+            while len(self.topics) >= self._topics_max:
+                idle = (name for name, other in self.topics.items() if not other.live)
+                victim = next(idle, next(iter(self.topics)))
+                self.expire_topic(victim)
+                del self.topics[victim]
+                self.vectors.discard(victim)
+            self.topics[topic] = RelayTopic()
+        return self.topics[topic]
+
+    def put(self, item: RelayItem, life: int, now: int) -> KnownItem:
+        """Store an item for `life` ticks, replacing its predecessor."""
+        state = self.get_or_create(item.topic)
+        self.topics.move_to_end(item.topic)
+        known = KnownItem(item.version, None, now)
+        if before := state.known.get(item.origin):
+            known.relayed = before.relayed
+            # Keep the due tick, so that a frequently replaced item is still relayed eventually.
+            known.due = before.due
+            self.expire(item.topic, item.origin)
+        state.known[item.origin] = known
+        if life > 0:
+            known.item = item
+            state.digest ^= _item_hash(item.origin, item.version)
+            state.live += 1
+            if life < FOR_EVER:
+                heapq.heappush(self._expiries, (now + life, item.topic, item.origin, item.version))
+        return known
+
+    def expire(self, topic: str, origin: str) -> None:
+        """Expire an item but keep its version."""
+        state = self.topics[topic]
+        known = state.known[origin]
+        self.cancel_relay(topic, origin, known)
+        if known.item is not None:
+            state.digest ^= _item_hash(origin, known.version)
+            state.live -= 1
+            known.item = None
+
+    def expire_topic(self, topic: str) -> None:
+        """Expire all items of a topic, if it is held."""
+        for origin in self.topics[topic].known if topic in self.topics else ():
+            self.expire(topic, origin)
+
+    def expire_due(self, now: int) -> None:
+        """Expire the items whose lifetime has ended."""
+        while self._expiries and self._expiries[0][0] <= now:
+            _, topic, origin, version = heapq.heappop(self._expiries)
+            if (known := self.find(topic, origin)) and known.version == version:
+                self.expire(topic, origin)
+
+    def cancel_relay(self, topic: str, origin: str, known: KnownItem) -> None:
+        """Record that no neighbour needs an item."""
+        known.needy.clear()
+        known.due = -1
+        self.pending.discard((topic, origin))
+
+
 @lru_cache(maxsize=4096)
-def item_hash(origin: str, version: Version) -> int:
+def _item_hash(origin: str, version: Version) -> int:
     """Return the 63-bit hash that an item contributes to its topic's digest."""
     incarnation, sequence = version
     text = f'{incarnation}/{sequence}/{origin}'.encode()

@@ -5,8 +5,8 @@ from __future__ import annotations
 from random import Random
 
 from swarm_consensus.core.decide.protocol.messages import Hello, Items, RelayItem, Vector
-from swarm_consensus.core.decide.protocol.relay import FOR_EVER, Relay
-from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
+from swarm_consensus.core.decide.protocol.relay import Relay
+from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_testing.simulations.fusion.graphs import Graph
 from swarm_testing.simulations.fusion.radio import Radio, RadioFaults

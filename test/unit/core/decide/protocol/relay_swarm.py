@@ -8,8 +8,8 @@ from swarm_testing.simulations.fusion.graphs import Graph
 from swarm_testing.simulations.fusion.radio import Radio, RadioFaults
 
 from swarm_consensus.core.decide.protocol.messages import Items, Message, RelayItem
-from swarm_consensus.core.decide.protocol.relay import FOR_EVER, Relay
-from swarm_consensus.core.decide.protocol.relay_records import RelayConfig
+from swarm_consensus.core.decide.protocol.relay import Relay
+from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
 
 TICK_US = 1_000
 TOPIC = 'sign'
