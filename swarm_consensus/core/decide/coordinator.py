@@ -1,17 +1,9 @@
 """
-Turns evidence into answers. The entry points, in the order in which a belief meets them:
+Turns evidence into answers; README.md has the whole way. The entry points, in order:
 
-1. `add_evidence` puts a belief of any robot into the table of its subject (called by exchange/).
-2. `evaluate` judges tables (called by runtime/subject_requests.py), which gives a *verdict*.
-   Except at FUSED, a table that agrees with the decision in force only renews its support
-   (challenges.py, support.py). One that misses the policy for it withdraws the answer
-   (objections.py). The level decides what becomes of a verdict:
-
-   - FUSED: it is the answer, if it also meets the policies of a majority of voters (approval.py).
-   - COMMITTED: after the same check it becomes a command (attempts.py), which the caller proposes.
-   - AGREED: it starts an epoch (agreed_hooks.py), in which ballots decide. Without `revise`, this
-     level has no table: beliefs travel only in ballots.
-
+1. `add_evidence` puts a belief of any robot into the table of its subject.
+2. `evaluate` judges tables, which gives *verdicts*. At the level FUSED a verdict becomes the
+   answer, at COMMITTED a command that the caller proposes, and at AGREED it starts an epoch.
 3. `on_committed` takes a decision from the log, and `on_decision` one from the agreement, on every
    robot. The caller publishes the answer that they return.
 """
@@ -24,7 +16,6 @@ from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.agreed_hooks import AgreedHooks
-from swarm_consensus.core.decide.answers.fused_answers import FusedAnswers
 from swarm_consensus.core.decide.answers.objections import assess
 from swarm_consensus.core.decide.answers.reasons import (
     describe_table,
@@ -32,24 +23,22 @@ from swarm_consensus.core.decide.answers.reasons import (
     undecided_reason,
 )
 from swarm_consensus.core.decide.answers.support import DecisionSupport, Support
-from swarm_consensus.core.decide.approval import approved_verdict
+from swarm_consensus.core.decide.approval import VoterApproval
 from swarm_consensus.core.decide.attempts import CommitAttempts
 from swarm_consensus.core.decide.beliefs.belief_health import BeliefHealth
-from swarm_consensus.core.decide.challenges import (
-    is_challenged,
-    is_unfavoured_change,
-    may_be_transient,
-)
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult, Subjects
+from swarm_consensus.core.decide.challenges import is_challenged, may_be_transient
+from swarm_consensus.core.decide.fused_answers import FusedAnswers
+from swarm_consensus.core.decide.fusion.open_subjects import Subjects
 from swarm_consensus.core.decide.fusion.summary import BeliefBounds
-from swarm_consensus.core.decide.fusion.table import Fused
+from swarm_consensus.core.decide.fusion.table import AgreedRule, Fused
 from swarm_consensus.core.decide.idle_times import IdleTimes
-from swarm_consensus.core.decide.policy.electorate import ALONE, Electorate
+from swarm_consensus.core.decide.policy.electorate import Electorate, VoterPolicies
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
 from swarm_consensus.core.decide.values.types import (
     Command,
     Decision,
+    EvidenceResult,
     Gossip,
     Level,
     RobotEvidence,
@@ -63,12 +52,11 @@ from swarm_consensus.core.log.request_ids import RequestIds
 from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 
-SUBJECT_CHARACTERS_MAX = 256
 RECENT_INSTANCES_MAX = 200_000
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 PARTIAL_TABLE = 'this robot is a learner, and the leader may have more evidence'
 
-EvidenceListener = Callable[[Decision, Policy, Iterable[Vote], bool], None]
+VoteListener = Callable[[Decision, Policy, Iterable[Vote], bool], None]
 
 
 @dataclass(slots=True)
@@ -88,19 +76,16 @@ class DecisionCoordinator:
     Coordinator of one robot's subjects.
 
     :param request_ids: id generator for this robot's own proposals.
-    :ivar policies: the policies in force; the log may change those of swarm.yaml.
+    :param policies: the policies in force; the log may change those of swarm.yaml.
+    :param voters: the policies of the other robots.
     :ivar subjects: the open subjects and their evidence.
     :ivar attempts: the verdicts that wait to be committed.
     :ivar support: when evidence last supported each decision.
     :ivar belief_health: tracks whether this robot's beliefs are accepted, and if not, why.
-    :ivar on_evidence: called if this robot has new votes for a decision: with the decision, its
-        policy, the votes and whether it was made from exactly these; None if no feature wants them.
+    :ivar vote_listeners: called if this robot has new votes for a decision: with the decision, its
+        policy, the votes and whether it was made from exactly these.
     :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
-    :ivar has_partial_evidence: whether this robot receives only part of the evidence on committed
-        subjects (evidence_receivers.py) and therefore lets the voters propose.
-    :ivar electorate: returns the policies of the voters, given a level and the time.
-    :ivar policies_differ: whether any peer has had other policies since this robot started.
     """
 
     def __init__(
@@ -109,36 +94,54 @@ class DecisionCoordinator:
         state: ReplicatedState,
         request_ids: RequestIds,
         *,
+        policies: PoliciesInForce,
+        voters: VoterPolicies,
         dropped: Counter[str],
     ) -> None:
         self._config = config
         self._state = state
-        self._configured = {policy.name: policy for policy in config.policies}
-        self.policies = PoliciesInForce(config.policies, len(config.robots))
+        self.policies = policies
+        self.voters = voters
+        self.dropped = dropped
         self.attempts = CommitAttempts(config, state, request_ids)
-        self._fused = FusedAnswers(config.robot)
-        # The fused and agreed instances that had evidence within their `keep`.
         self._recent = IdleTimes(RECENT_INSTANCES_MAX)
-        self._agreed: AgreedHooks | None = None
         self.subjects = Subjects(
-            self.policies, config.subjects_open_max, config.observers_by_subject()
+            policies,
+            config.subjects_open_max,
+            config.observers_by_subject(),
+            is_guest=lambda robot: robot not in config.robots,
+            policy_and_rule=self._policy_and_rule,
         )
-        self.subjects.is_guest = lambda robot: robot not in config.robots
         self.support = DecisionSupport(
-            self.policies,
+            policies,
             grace_ns=2 * config.belief_resend_ns,
             decision=self.decision_in_force,
             describe=self._describe_evidence,
         )
-        self.dropped = dropped
-        self.weight = config.weight
-        self.has_partial_evidence = False
-        self.belief_health = BeliefHealth(config, self.policies)
-        self.on_evidence: EvidenceListener | None = None
+        self._approval = VoterApproval(self.subjects, policies)
+        self._fused = FusedAnswers(config.robot, self.subjects, self.support)
+        self.belief_health = BeliefHealth(config, policies)
+        self.vote_listeners: list[VoteListener] = []
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
         self.in_use: Callable[[str], bool] = lambda subject: False
-        self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
-        self.policies_differ = False
+        # These parts call the coordinator, so they are created later. Each attaches itself once.
+        self._agreed: AgreedHooks | None = None
+        self._is_partial: Callable[[], bool] | None = None
+
+    def attach_agreed_level(self, agreed: AgreedHooks) -> None:
+        """Connect the level AGREED."""
+        assert self._agreed is None
+        self._agreed = agreed
+
+    def attach_exchange(self, has_partial_evidence: Callable[[], bool]) -> None:
+        """Connect the exchange of evidence (exchange/evidence_receivers.py)."""
+        assert self._is_partial is None
+        self._is_partial = has_partial_evidence
+
+    @property
+    def has_partial_evidence(self) -> bool:
+        """Return whether only the voters get all evidence on committed subjects, and propose."""
+        return self._is_partial is not None and self._is_partial()
 
     # -- evidence ----------------------------------------------------------------------------------
 
@@ -161,7 +164,7 @@ class DecisionCoordinator:
         policy = self.policies.find(evidence.subject)
         if policy is not None and policy.level is Level.AGREED:
             weight = self.agreed_weight(evidence.robot)
-            if weight is None or not self.exchanges_beliefs(policy):
+            if weight is None or not policy.exchanges_beliefs:
                 return EvidenceResult.AGREED
             evidence = replace(evidence, weight=weight)
         elif self.is_final(evidence.subject):
@@ -228,26 +231,27 @@ class DecisionCoordinator:
             self.subjects, current, verdict, policy, now_ns
         ):
             verdict = None
-        if policy.level is Level.AGREED:
+        level = policy.level
+        if level is Level.AGREED:
             self._pass_to_agreement(subject, verdict, evaluation)
             return
-        if (
-            verdict is not None
-            and verdict.status.answered
-            and not self._lacks_evidence(policy.level)
-        ):
-            verdict = self._check_voter_policies(subject, verdict, current, evaluation)
+        if verdict is not None and verdict.status.answered and not self._lacks_evidence(level):
+            voters = evaluation.electorates.get(level) or self.voters.electorate(level, now_ns)
+            evaluation.electorates[level] = voters
+            verdict = self._approval.approved(
+                subject, verdict, voters, current, evaluation.alive, now_ns
+            )
         if verdict is None:
             return
         if verdict.status is Status.UNDECIDED:
             evaluation.answers.append(self._end_undecided(subject, verdict, now_ns))
-        elif policy.level is Level.FUSED:
+        elif level is Level.FUSED:
             evaluation.answers.append(self._decide_fused(subject, verdict, policy, now_ns))
         else:
             self._propose_if_due(subject, verdict, evaluation)
 
     def _lacks_evidence(self, level: Level) -> bool:
-        return self.has_partial_evidence and level is Level.COMMITTED
+        return level is Level.COMMITTED and self.has_partial_evidence
 
     def _update_objection(self, subject: str, policy: Policy, now_ns: int) -> None:
         """Hold the table against the DECIDED answer of a subject that follows its sensors."""
@@ -304,27 +308,6 @@ class DecisionCoordinator:
         if self._agreed.only_verdicts_start_epochs(subject, now_ns):
             evaluation.answers.append(answer)
 
-    def _check_voter_policies(
-        self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
-    ) -> Verdict | None:
-        now_ns = evaluation.now_ns
-        own = self.policies.find(subject)
-        assert own is not None
-        if own.level not in evaluation.electorates:
-            evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
-        return approved_verdict(
-            subject,
-            verdict,
-            evaluation.electorates[own.level],
-            subjects=self.subjects,
-            own=own,
-            tuned=self.policies.tuned,
-            file_labels=self._configured[own.name].labels,
-            current=current,
-            alive=evaluation.alive,
-            now_ns=now_ns,
-        )
-
     def _end_undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
         has_answered = self.attempts.remove(subject)
         elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
@@ -344,51 +327,19 @@ class DecisionCoordinator:
         self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
     ) -> Decision | None:
         self.subjects.mark_evictable(subject)
-        if self._is_fused_change_early(subject, verdict, policy, now_ns):
+        if self._fused.is_change_early(subject, verdict, policy, now_ns):
             return None
         if self._fused.is_unchanged(subject, verdict, policy):
             return None
         has_same_basis = self._fused.has_same_basis(subject, verdict)
-        decision = self._fused.revise(
-            subject,
-            verdict,
-            reason=verdict.reason or low_confidence_reason(self.belief_health, subject, verdict),
-            latency_ns=self.subjects.elapsed_ns(subject, now_ns) or 0,
-        )
+        reason = verdict.reason or low_confidence_reason(self.belief_health, subject, verdict)
+        decision = self._fused.revise(subject, verdict, reason, now_ns)
         self.record_subject_seen(subject, now_ns)
         if not has_same_basis:
             # With averaging, each robot holds only its own evidence.
             votes = self._evidence_of(subject, verdict.voters or (self._config.robot,), now_ns)
             self._report_evidence(decision, votes, exact=True)
         return self.support.prepare_publication(decision, now_ns)
-
-    def _is_fused_change_early(
-        self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
-    ) -> bool:
-        """Return whether a verdict must wait: it may be a mix of two scenes, or only noise."""
-        current = self._fused.get(subject)
-        if current is None:
-            return False
-        if policy.numbers:
-            doubt = self.support.objections.against(subject, current.choice)
-            is_near = policy.is_same_answer(current.choice, verdict.choice)
-            return is_near and doubt is not None and now_ns < doubt.due_ns
-        is_mix = is_unfavoured_change(self.subjects, current, verdict, policy, now_ns)
-        if self._fused.waits_for_deadline(subject, is_mix, policy.deadline_ns, now_ns):
-            return True
-        objections = self.support.objections
-        objection = objections.against(subject, verdict.choice)
-        if objection is None:
-            return False
-        if verdict.status is Status.DECIDED:
-            return True
-        is_held = not self.support.with_age_or_expired(current, now_ns).expired
-        is_firm = is_held and current.status is Status.DECIDED
-        is_noise = verdict.status is Status.LOW_CONFIDENCE and not objections.is_disputed(subject)
-        if is_firm and is_noise:
-            return True
-        objections.make_due(subject, now_ns)
-        return False
 
     def _propose_if_due(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
@@ -481,14 +432,10 @@ class DecisionCoordinator:
         current = self.decision_in_force(subject)
         return current is not None and current.status is not Status.LOW_CONFIDENCE
 
-    def exchanges_beliefs(self, policy: Policy) -> bool:
-        """Return whether the beliefs under a policy are exchanged outside of ballots."""
-        return policy.level is not Level.AGREED or policy.revise
-
     def accepts_evidence(self, subject: str) -> bool:
         """Return whether this robot accepts peers' evidence on a subject."""
         policy = self.policies.find(subject)
-        if policy is None or not policy.takes_evidence or not self.exchanges_beliefs(policy):
+        if policy is None or not policy.takes_evidence or not policy.exchanges_beliefs:
             return False
         return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
 
@@ -509,10 +456,8 @@ class DecisionCoordinator:
         held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
         return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
 
-    def attach_agreed_level(self, agreed: AgreedHooks) -> None:
-        """Connect the level AGREED."""
-        self._agreed = agreed
-        self.subjects.policy_and_rule = agreed.policy_and_rule
+    def _policy_and_rule(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
+        return (policy, None) if self._agreed is None else self._agreed.policy_and_rule(policy)
 
     def change_labels(self, policy: Policy, now_ns: int) -> None:
         """Use a policy with other labels. Its evidence is dropped, so no decision mixes both."""
@@ -558,8 +503,8 @@ class DecisionCoordinator:
     # -- explanations ------------------------------------------------------------------------------
 
     def _evidence_of(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
-        """Return the valid evidence of the given robots, if `on_evidence` is set."""
-        if self.on_evidence is None:
+        """Return the valid evidence of the given robots, if any listener wants it."""
+        if not self.vote_listeners:
             return ()
         return tuple(
             Vote(robot, belief.evidence.log_likelihood, belief.evidence.weight)
@@ -570,11 +515,11 @@ class DecisionCoordinator:
     def _report_evidence(self, decision: Decision, votes: tuple[Vote, ...], *, exact: bool) -> None:
         policy = self.policies.find(decision.subject)
         assert policy is not None
-        if self.on_evidence is not None:
-            self.on_evidence(decision, policy, votes, exact)
+        for listener in self.vote_listeners:
+            listener(decision, policy, votes, exact)
 
     def _describe_evidence(self, subject: str, now_ns: int) -> str:
         """Describe the present evidence on a subject."""
-        if self.has_partial_evidence and self.level(subject) is Level.COMMITTED:
+        if self._lacks_evidence(self.level(subject)):
             return 'no report of support from the leader'
         return describe_table(self.subjects, self.belief_health, subject, now_ns)

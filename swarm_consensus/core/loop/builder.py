@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from random import Random
 from typing import Any
 
 from swarm_consensus.core.decide.beliefs.belief_flow import BeliefFlow
@@ -37,7 +36,6 @@ from swarm_consensus.core.loop.values.events import (
 )
 from swarm_consensus.core.loop.values.ports import Clock
 from swarm_consensus.core.manifest import manifests
-from swarm_consensus.core.members.comparison.exchange import ProfileExchange
 from swarm_consensus.core.members.comparison.releases import OtherReleases
 from swarm_consensus.core.members.leader.failure_detector import LeaderFailureDetector
 from swarm_consensus.core.members.leader.leadership_transfers import LeadershipTransfers
@@ -100,9 +98,8 @@ class LoopParts:
 def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, LoopParts]:
     """Create all parts of a robot. Features of equal order run in the order of their addition."""
     base = CoreBuilder(config, options)
-    core, admission = base.build()
-    swim = _build_swim(core, base)
-    evidence = _build_evidence_exchange(core)
+    core, admission, swim, profiles = base.build()
+    evidence = EvidenceExchange(core)
     features = FeatureSet(core)
     agreed = features.loaded(AgreedLevel)
     flow = BeliefFlow(core.boot.time_ns)
@@ -110,7 +107,6 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     answers = AnswerRepeater(core, agreed)
     features.add(SUBJECTS_ORDER, subjects, evidence, answers)
 
-    profiles = ProfileExchange(core, swim)
     releases = OtherReleases(config.swarm, base.guard.signed_by_member)
     voter_changes = VoterChanges(core)
     placement = LeaderPlacement(core)
@@ -157,7 +153,7 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         profiles=profiles,
         releases=releases,
     )
-    handlers = _input_handlers(core, evidence, reporter, receiver)
+    handlers = _input_handlers(evidence, reporter, receiver)
     return core, LoopParts(
         clock=options.clock,
         timer=LoopTimer(
@@ -183,26 +179,6 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         ),
         reporter=reporter,
     )
-
-
-def _build_swim(core: Core, base: CoreBuilder) -> MembershipService:
-    return MembershipService(
-        core.config,
-        core.boot.incarnation,
-        core.members,
-        keyring=core.credentials.keyring,
-        random=Random(base.nonce),
-        forget=base.guard.forget,
-    )
-
-
-def _build_evidence_exchange(core: Core) -> EvidenceExchange:
-    evidence = EvidenceExchange(core, swarm=core.boot.swarm, signer=core.credentials.signer)
-    core.coordinator.subjects.absences.start_tracking(
-        silence_ns=evidence.present.silence_ns,
-        incarnation=lambda robot: core.members.silence(robot, 0)[1],
-    )
-    return evidence
 
 
 def _build_raft_driver(
@@ -237,13 +213,12 @@ def _build_raft_driver(
 
 
 def _input_handlers(
-    core: Core, evidence: EvidenceExchange, reporter: Reporter, receiver: FrameReceiver
+    evidence: EvidenceExchange, reporter: Reporter, receiver: FrameReceiver
 ) -> dict[type[Any], Handler]:
     """Return the handlers of the inputs that belong to no feature."""
 
     def on_tuned(settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
-        core.coordinator.weight = settings.weight
-        evidence.set_sync_interval(settings.belief_resend_ns)
+        evidence.tune(settings.weight, settings.belief_resend_ns)
         reporter.period_ns = settings.status_period_ns
 
     return {

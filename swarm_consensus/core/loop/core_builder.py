@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
 from swarm_consensus.core.decide.coordinator import DecisionCoordinator
+from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
 from swarm_consensus.core.log.lease_clock import LeaseClock
 from swarm_consensus.core.log.log_writer import DISK_FULL, LogWriter
 from swarm_consensus.core.log.proposals import Proposals
@@ -29,8 +30,10 @@ from swarm_consensus.core.loop.interface.core import BootInfo, Core, RobotCreden
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.ports import Clock, Transport
 from swarm_consensus.core.members.admission import Admission
+from swarm_consensus.core.members.comparison.exchange import ProfileExchange
 from swarm_consensus.core.members.log_members import LogMembers
 from swarm_consensus.core.members.peer_tracker import PeerTracker
+from swarm_consensus.core.members.runtime.membership_service import MembershipService
 from swarm_consensus.core.members.runtime.voter_changes import initialize_log
 from swarm_consensus.core.radio.guard import Guard
 from swarm_consensus.core.radio.pacing.allowances import Allowances
@@ -128,8 +131,8 @@ class CoreBuilder:
         self.allowances = Allowances()
         self.guard = self._build_guard()
 
-    def build(self) -> tuple[Core, Admission]:
-        """Return the core, and the part that knows whether the log admits this robot."""
+    def build(self) -> tuple[Core, Admission, MembershipService, ProfileExchange]:
+        """Return the core, and the parts of the loop on which it depends."""
         config = self._config
         state = self._state
         members = self._build_peer_tracker()
@@ -153,7 +156,28 @@ class CoreBuilder:
             refusal_reason=refusal_reason,
             commands=self._options.commands,
         )
-        coordinator = DecisionCoordinator(config, state, request_ids, dropped=self._dropped)
+        swim = MembershipService(
+            config,
+            self._boot.incarnation,
+            members,
+            keyring=self._credentials.keyring,
+            random=Random(self.nonce),
+            forget=self.guard.forget,
+        )
+        policies = PoliciesInForce(config.policies, len(config.robots))
+        profiles = ProfileExchange(
+            config,
+            raft,
+            members,
+            sender,
+            swim,
+            in_force=policies,
+            dropped=self._dropped,
+            now_ns=self._boot.time_ns,
+        )
+        coordinator = DecisionCoordinator(
+            config, state, request_ids, policies=policies, voters=profiles, dropped=self._dropped
+        )
         core = Core(
             config=config,
             boot=self._boot,
@@ -174,7 +198,7 @@ class CoreBuilder:
             commands=self._options.commands,
             lease_clock=LeaseClock(config.time_period_ns, state.keyvalue.leases.time_ms),
         )
-        return core, admission
+        return core, admission, swim, profiles
 
     def _make_boot_info(self, now_ns: int) -> BootInfo:
         """Return the facts of this boot, and store that a rejoining robot has lost its records."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.decide.coordinator import SUBJECT_CHARACTERS_MAX
+from swarm_consensus.core.decide.values.types import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.status import RaftStatus
 from swarm_consensus.core.loop.interface.core import Core

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.decide.fusion.gossip import gossip_problem, liars_problem
+from swarm_consensus.core.decide.policy.gossip import gossip_problem, liars_problem
 from swarm_consensus.core.decide.policy.policy import expiry_problem, kind_problem, quorum_of
 from swarm_consensus.core.decide.policy.settings import SubjectSettings
 from swarm_consensus.core.decide.values.estimates import quantities_of

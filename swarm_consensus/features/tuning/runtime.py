@@ -208,7 +208,7 @@ class TuningFeature(Feature):
 
     def _differing_keys(self, started: Policy, now_ns: int) -> Iterator[str]:
         """Yield the tunable keys in which the file of a voter differs from this robot's."""
-        voters = self._core.coordinator.electorate(started.level, now_ns)
+        voters = self._core.coordinator.voters.electorate(started.level, now_ns)
         policies = [policy for policy, _ in voters.count_by_policy(started.name, started) if policy]
         for key in TUNABLE_KEYS:
             field = POLICY_FIELDS[key]

@@ -25,9 +25,8 @@ from swarm_consensus.core.decide.beliefs.belief_problems import (
 )
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, InferenceUpdate
 from swarm_consensus.core.decide.beliefs.robot_cameras import shared_subjects
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
 from swarm_consensus.core.decide.policy.policy import Policies, Policy
-from swarm_consensus.core.decide.values.types import Gossip
+from swarm_consensus.core.decide.values.types import EvidenceResult, Gossip
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Notice, Output
 

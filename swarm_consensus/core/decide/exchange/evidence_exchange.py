@@ -44,7 +44,6 @@ from swarm_consensus.core.decide.exchange.own_items import OwnItems
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
 from swarm_consensus.core.decide.exchange.present_robots import PresentRobots
 from swarm_consensus.core.decide.exchange.support_reports import SupportReports
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
 from swarm_consensus.core.decide.fusion.summary import summary_bounds
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.protocol.messages import (
@@ -64,7 +63,7 @@ from swarm_consensus.core.decide.protocol.messages import (
 from swarm_consensus.core.decide.protocol.relay import KNOWN, REFUSED, Relay
 from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
 from swarm_consensus.core.decide.values.rule_names import POOLS
-from swarm_consensus.core.decide.values.types import Gossip, Level, RobotEvidence
+from swarm_consensus.core.decide.values.types import EvidenceResult, Gossip, RobotEvidence
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
@@ -78,7 +77,6 @@ from swarm_consensus.core.radio.wire.frame import TrafficClass
 if TYPE_CHECKING:
     from swarm_consensus.core.decide.exchange.averages import Averages
     from swarm_consensus.core.decide.exchange.robust_fusion import RobustFusion
-    from swarm_consensus.core.radio.keys.signing import Signer
 
 # A batch of items may fill at most 1/BATCH_SHARE of a frame.
 BATCH_SHARE = 3
@@ -107,8 +105,6 @@ class EvidenceExchange(Feature):
     """
     Runtime feature that exchanges evidence with peers.
 
-    :param swarm: hash of the swarm name.
-    :param signer: signs this robot's items; None if the swarm has no keys.
     :ivar present: the robots whose evidence counts.
     :ivar pace: this robot's share of the radio.
     :ivar due_ns: when `send_pending` is due between two ticks; None if it is not.
@@ -118,14 +114,14 @@ class EvidenceExchange(Feature):
 
     messages = EVIDENCE_MESSAGES
 
-    def __init__(self, core: Core, *, swarm: int, signer: Signer | None) -> None:
+    def __init__(self, core: Core) -> None:
         config = core.config
         incarnation = core.boot.incarnation
         coordinator = core.coordinator
         random = core.random_for('evidence')
         self._config = config
         self._coordinator = coordinator
-        self._signer = ItemSigner(core, swarm=swarm, signer=signer)
+        self._signer = ItemSigner(core)
         # Subjects with new evidence are added to this set.
         self._touched = core.touched
         # Feature items that use the same relay.
@@ -138,8 +134,7 @@ class EvidenceExchange(Feature):
         self.needs_step = False
         self.due_ns: int | None = None
         self.used = config.objects or any(
-            policy.takes_evidence and (policy.level is not Level.AGREED or policy.revise)
-            for policy in config.policies
+            policy.takes_evidence and policy.exchanges_beliefs for policy in config.policies
         )
         self._relay = Relay(
             relay_config(config, incarnation),
@@ -408,8 +403,9 @@ class EvidenceExchange(Feature):
         """Report that evidence keeps waiting for the radio."""
         return self.pace.findings(now_ns)
 
-    def set_sync_interval(self, resend_ns: int) -> None:
-        """Set the interval at which robots compare their evidence."""
+    def tune(self, weight: float, resend_ns: int) -> None:
+        """Set this robot's weight, and the interval at which robots compare their evidence."""
+        self._own_beliefs.weight = weight
         ticks = hello_ticks(self._config, resend_ns)
         self._relay.hello_ticks = ticks
         for fusion in self._fusions:

@@ -8,17 +8,12 @@ is signed.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.fusion.summary import BeliefSummary
 from swarm_consensus.core.decide.protocol.messages import RelayItem
 from swarm_consensus.core.decide.values.types import RobotEvidence
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.radio.wire.codec import Codec
-
-if TYPE_CHECKING:
-    from swarm_consensus.core.radio.keys.signing import Signer
 
 
 @value
@@ -68,35 +63,21 @@ def item_of(evidence: RobotEvidence, summary: BeliefSummary | None = None) -> Re
 
 
 class ItemSigner:
-    """
-    Signs this robot's items, and verifies those of its peers.
+    """Signs this robot's items, and verifies those of its peers."""
 
-    :param swarm: hash of the swarm name.
-    :param signer: None if the swarm has no keys.
-    """
-
-    def __init__(self, core: Core, *, swarm: int, signer: Signer | None) -> None:
+    def __init__(self, core: Core) -> None:
         self._robot = core.config.robot
         self._incarnation = core.boot.incarnation
         self._verifier = core.credentials.verifier
-        self._swarm = swarm
-        self._signer = signer
+        self._swarm = core.boot.swarm
+        self._signer = core.credentials.signer
         self._sequence = 0
 
     def sign(self, item: RelayItem) -> RelayItem:
         """Return an item of this robot with its signature, if the swarm has keys."""
         if self._signer is None:
             return item
-        signature = self._signer.sign_item(self._swarm, item)
-        return RelayItem(
-            origin=item.origin,
-            incarnation=item.incarnation,
-            sequence=item.sequence,
-            topic=item.topic,
-            body=item.body,
-            travel_us=item.travel_us,
-            signature=signature,
-        )
+        return replace(item, signature=self._signer.sign_item(self._swarm, item))
 
     def next_feature_item(self, topic: str, body: bytes) -> RelayItem:
         """Return a feature's data as a signed item, with the next sequence number of this boot."""

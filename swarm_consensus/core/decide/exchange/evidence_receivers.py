@@ -33,6 +33,8 @@ class EvidenceReceivers:
         self.gathers = False
         self.gathering_leader = ''
         self.gathering_robot = ''
+        self._is_partial = False
+        core.coordinator.attach_exchange(lambda: self._is_partial)
 
     def update(self, now_ns: int) -> bool:
         """
@@ -44,9 +46,7 @@ class EvidenceReceivers:
         overlay = core.sender.overlay
         large = overlay.large and not self.needs_range
         self._relay.for_voters = self.is_only_for_voters if large and overlay.audience else None
-        core.coordinator.has_partial_evidence = (
-            large and core.config.robot not in core.raft.membership.voters
-        )
+        self._is_partial = large and core.config.robot not in core.raft.membership.voters
         self.gathers = (
             self._relay.for_voters is not None and overlay.channel_robots >= GATHER_ROBOTS_MIN
         )

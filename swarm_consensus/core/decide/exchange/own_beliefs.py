@@ -23,8 +23,6 @@ import numpy as np
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
-from swarm_consensus.core.decide.coordinator import SUBJECT_CHARACTERS_MAX
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
 from swarm_consensus.core.decide.fusion.rules import design_effect, normalise
 from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, NARROW, Shortlist
 from swarm_consensus.core.decide.fusion.summary import (
@@ -38,7 +36,13 @@ from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.estimates import measured_pairs
 from swarm_consensus.core.decide.values.rule_names import ANY, POOLS
 from swarm_consensus.core.decide.values.timers import SubjectTimers
-from swarm_consensus.core.decide.values.types import Gossip, Level, RobotEvidence
+from swarm_consensus.core.decide.values.types import (
+    SUBJECT_CHARACTERS_MAX,
+    EvidenceResult,
+    Gossip,
+    Level,
+    RobotEvidence,
+)
 from swarm_consensus.core.loop.interface.core import Core
 
 # The period of renewals grows with the swarm, from this minimum.
@@ -115,6 +119,7 @@ class OwnBeliefs:
         self._incarnation = core.boot.incarnation
         self._coordinator = core.coordinator
         self._touched = core.touched
+        self.weight = core.config.weight
         self._shortlist = shortlist
         self._send = send
         # A belief without a hash has the labels of swarm.yaml, also after a model was pushed.
@@ -139,7 +144,7 @@ class OwnBeliefs:
             subject=belief.subject,
             labels_hash=belief.labels_hash or self._hashes[policy.name],
             log_likelihood=belief.log_likelihood,
-            weight=agreed_weight or coordinator.weight,
+            weight=agreed_weight or self.weight,
             age_us=max(belief.age_ns, 0) // 1000,
         )
         if coordinator.is_final(belief.subject):
@@ -222,7 +227,7 @@ class OwnBeliefs:
         has_summary = len(policy.labels) > WHOLE_LABELS_MAX and _is_pooled(policy)
         if (
             has_summary
-            and coordinator.policies_differ
+            and coordinator.voters.policies_differ
             and self._any_voter_needs_whole_beliefs(policy, now_ns)
         ):
             return _Form.ALWAYS_WHOLE
@@ -233,7 +238,8 @@ class OwnBeliefs:
 
     def _any_voter_needs_whole_beliefs(self, own: Policy, now_ns: int) -> bool:
         """Return whether a voter fuses a subject by a rule that cannot use summaries."""
-        tally = self._coordinator.electorate(own.level, now_ns).count_by_policy(own.name, own)
+        voters = self._coordinator.voters.electorate(own.level, now_ns)
+        tally = voters.count_by_policy(own.name, own)
         return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)
 
     def _store_and_send(

@@ -44,6 +44,9 @@ class PresentRobots:
         self._present_sorted: tuple[str, ...] = ()
         self._cache_key: tuple[Sequence[str], int] = ((), -1)
         self.named = frozenset(core.config.robots)
+        core.coordinator.subjects.absences.start_tracking(
+            silence_ns=self._silence_ns, incarnation=lambda robot: core.members.silence(robot, 0)[1]
+        )
 
     def update(self, alive: Sequence[str], left: frozenset[str] = frozenset()) -> tuple[str, ...]:
         """
@@ -78,7 +81,7 @@ class PresentRobots:
             for robot in sorted(arrived - self.named):
                 self._relay.neighbours.join(robot)
 
-    def silence_ns(self, robot: str, now_ns: int) -> int:
+    def _silence_ns(self, robot: str, now_ns: int) -> int:
         """Return the time since a robot was last heard, directly or through relays."""
         if robot == self._config.robot:
             return 0

@@ -22,6 +22,7 @@ class AbsentRobots:
     def __init__(self) -> None:
         self._silence_ns: Callable[[str, int], int] = lambda robot, now_ns: 0
         self._incarnation: Callable[[str], int] = lambda robot: 0
+        self._is_tracking = False
         # For each policy and missing robot, the time at which the wait began, and its boot then.
         self._missed: dict[tuple[str, int], dict[str, tuple[int, int]]] = {}
 
@@ -34,6 +35,8 @@ class AbsentRobots:
         :param silence_ns: returns the time since a robot was last heard, given the current time.
         :param incarnation: returns the boot in which a robot was last heard directly, or 0.
         """
+        assert not self._is_tracking
+        self._is_tracking = True
         self._silence_ns = silence_ns
         self._incarnation = incarnation
 

@@ -17,7 +17,6 @@ import numpy as np
 from swarm_consensus.core.decide.fusion.rules import LOG_RATIO_MIN, Floats, normalise
 
 # Rules that can be computed as sums, unlike the median.
-AVERAGED_RULES = ('log_linear', 'linear')
 
 
 def width(rule: str, labels: int) -> int:
@@ -36,7 +35,7 @@ def components(rule: str, log_likelihood: Sequence[float], weight: float) -> Flo
     """
     Return the vector that a robot contributes.
 
-    :param rule: one of AVERAGED_RULES.
+    :param rule: one of POOLS.
     :param log_likelihood: natural log, finite.
     :returns: shape (width,).
     """

@@ -18,7 +18,6 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
-from enum import Enum
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.fusion.absences import AbsentRobots
@@ -29,7 +28,9 @@ from swarm_consensus.core.decide.policy.policy import Policies, Policy
 from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.decide.values.timers import SubjectTimers
 from swarm_consensus.core.decide.values.types import (
+    WEIGHT_MAX,
     Decision,
+    EvidenceResult,
     Gossip,
     RobotEvidence,
     RoundView,
@@ -37,26 +38,10 @@ from swarm_consensus.core.decide.values.types import (
     Verdict,
 )
 
-WEIGHT_MAX = 1_000.0
 # On an ambiguous scene, noise puts two labels in front in turn. So an earlier guess returns only
 # after this many deadlines in front, unless it is twice as likely as all other labels together.
 RETURN_DEADLINES = 10
 CLEAR_LEAD = 2 / 3
-
-
-class EvidenceResult(Enum):
-    """Result of submitting a piece of evidence."""
-
-    ACCEPTED = 'accepted'
-    OLD = 'older than what this robot already gave'
-    STALE = 'older than evidence_age_max'
-    CLOSED = 'from before a proposal or a change of the labels'
-    DECIDED = 'the subject is decided for good'
-    AGREED = 'at the level agreed, this evidence counts only in a ballot'
-    NO_POLICY = 'no subject of this name in swarm.yaml'
-    WRONG_LABELS = 'labels differ from those of the subject'
-    BAD_VALUES = 'log-likelihoods or weight out of range'
-    FULL = 'too many open subjects'
 
 
 @dataclass(slots=True)
@@ -117,10 +102,10 @@ class Subjects:
     :param open_max: maximum number of open subjects. Evidence that would open another closes the
         one that was judged first, or is refused if all still wait for a verdict.
     :param observers: the robots whose models answer each subject with `fusion: any`.
-    :ivar is_guest: returns whether swarm.yaml does not name a robot.
-    :ivar absences: the robots that verdicts do not wait for.
-    :ivar policy_and_rule: returns the policy by which a table is judged, and a rule that replaces
+    :param is_guest: returns whether swarm.yaml does not name a robot.
+    :param policy_and_rule: returns the policy by which a table is judged, and a rule that replaces
         its fusion.
+    :ivar absences: the robots that verdicts do not wait for.
     """
 
     def __init__(
@@ -128,16 +113,16 @@ class Subjects:
         policies: Policies,
         open_max: int = 1024,
         observers: Mapping[str, Collection[str]] | None = None,
+        *,
+        is_guest: Callable[[str], bool] = lambda robot: False,
+        policy_and_rule: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda p: (p, None),
     ) -> None:
         self._policies = policies
         self._open_max = open_max
         self._observers = observers or {}
-        self.is_guest: Callable[[str], bool] = lambda robot: False
+        self._is_guest = is_guest
+        self._policy_and_rule = policy_and_rule
         self.absences = AbsentRobots()
-        self.policy_and_rule: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (
-            own,
-            None,
-        )
         self._open: dict[str, _OpenSubject] = {}
         self._pending: dict[str, _Pending] = {}
         # A live view of the names of the pending subjects.
@@ -289,7 +274,7 @@ class Subjects:
             self.close(next(iter(self._judged)))
         configured = self._policies.find(subject)
         assert configured is not None
-        policy, rule = self.policy_and_rule(configured)
+        policy, rule = self._policy_and_rule(configured)
         observers = self._observers.get(subject, ())
         table = BeliefTable(rule, has_numbers=bool(policy.numbers))
         self._open[subject] = _OpenSubject(policy, table, observers)
@@ -338,7 +323,7 @@ class Subjects:
                 continue
             tuned = self._policies.find(subject)
             assert tuned is not None
-            opened.policy, rule = self.policy_and_rule(tuned)
+            opened.policy, rule = self._policy_and_rule(tuned)
             opened.table.set_rule(rule)
             opened.settling_by_policy.clear()
             # The sums were fused by the old policy; the next round gives new ones.
@@ -470,7 +455,7 @@ class Subjects:
             seeing = sum(robot in beliefs for robot in opened.observers)
             if seeing < min(policy.quorum, len(opened.observers)):
                 return False
-            robots -= sum(map(self.is_guest, beliefs))
+            robots -= sum(map(self._is_guest, beliefs))
         return robots >= policy.quorum
 
     def _quorum_fusion(self, opened: _OpenSubject, policy: Policy, now_ns: int) -> Fused | None:

@@ -8,6 +8,7 @@ never ranked. Each is applied to the same evidence, and the results are counted.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from typing import Protocol
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.policy.policy import Policies, Policy
@@ -61,8 +62,14 @@ class Electorate:
         return support + self.silent + self.unknown >= self.needed
 
 
-# The electorate of a robot that does not compare its policies.
-ALONE = Electorate(1, 1)
+class VoterPolicies(Protocol):
+    """What the peers have announced (core/members/comparison/exchange.py)."""
+
+    # Whether any peer has had other policies since this robot started.
+    policies_differ: bool
+
+    def electorate(self, level: Level, now_ns: int) -> Electorate:
+        """Return the policies of the robots that vote at a level."""
 
 
 def applies_to_pool(policy: Policy, own: Policy) -> bool:

@@ -102,6 +102,11 @@ class Policy:
         return self.revise or self.level is Level.FUSED
 
     @property
+    def exchanges_beliefs(self) -> bool:
+        """Return whether beliefs are exchanged outside of ballots."""
+        return self.level is not Level.AGREED or self.revise
+
+    @property
     def is_correlated(self) -> bool:
         """Return whether `correlation` affects the fusion rule."""
         return self.correlation > 0.0 and self.fusion == 'log_linear'

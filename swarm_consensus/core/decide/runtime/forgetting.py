@@ -153,7 +153,7 @@ class Forgetting(Feature):
         """Return the instances that this robot may forget now; none unless it leads."""
         if not rows or not self._is_leader():
             return []
-        voters = self._core.coordinator.electorate(Level.COMMITTED, now_ns)
+        voters = self._core.coordinator.voters.electorate(Level.COMMITTED, now_ns)
         return [row for row in rows if self._has_expired_for_majority(row[0], voters, now_ns)]
 
     def _has_expired_for_majority(self, subject: str, voters: Electorate, now_ns: int) -> bool:

@@ -34,9 +34,14 @@ from swarm_consensus.core.decide.beliefs.messages import (
     SubjectInput,
 )
 from swarm_consensus.core.decide.exchange.evidence_exchange import EvidenceExchange
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
 from swarm_consensus.core.decide.runtime.decision_commands import DecisionCommands, DecisionProposal
-from swarm_consensus.core.decide.values.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.decide.values.types import (
+    Decision,
+    EvidenceResult,
+    Level,
+    Status,
+    no_answer,
+)
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.log.log_writer import DISK_FULL
 from swarm_consensus.core.log.state.replicated import Event
@@ -176,7 +181,7 @@ class SubjectRequests(Feature):
         )
         if policy.level is Level.AGREED and not self._agreed_handler.on_belief(belief, now_ns):
             return
-        if self._coordinator.exchanges_beliefs(policy):
+        if policy.exchanges_beliefs:
             self._evidence.on_own_belief(belief, policy, now_ns)
 
     def findings(self, now_ns: int) -> Iterable[Finding]:
@@ -257,7 +262,7 @@ class SubjectRequests(Feature):
         """Validate a proposal and submit it to the log."""
         reason = self._refusal_reason(request)
         level = self._coordinator.level(request.subject)
-        if not reason and self._coordinator.policies_differ and level is Level.COMMITTED:
+        if not reason and self._coordinator.voters.policies_differ and level is Level.COMMITTED:
             reason = self._voters_refusal_reason(request, now_ns)
         if reason:
             answer = no_answer(request.subject, level, Status.REFUSED, reason)
@@ -317,7 +322,7 @@ class SubjectRequests(Feature):
 
     def _voters_refusal_reason(self, request: ProposeRequest, now_ns: int) -> str:
         """Return why the voters would refuse a proposal that this robot accepts, or ''."""
-        voters = self._coordinator.electorate(Level.COMMITTED, now_ns)
+        voters = self._coordinator.voters.electorate(Level.COMMITTED, now_ns)
         support = sum(
             count
             for policy, count in voters.count_by_policy(

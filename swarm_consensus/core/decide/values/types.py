@@ -9,6 +9,8 @@ from swarm_consensus.core.base.bounds import SIGNED
 from swarm_consensus.core.base.values import replace, value
 
 ANY_REVISION = -1
+SUBJECT_CHARACTERS_MAX = 256
+WEIGHT_MAX = 1_000.0
 
 
 class Level(IntEnum):
@@ -68,6 +70,21 @@ class RobotEvidence:
     log_likelihood: tuple[float, ...]
     weight: float
     age_us: int
+
+
+class EvidenceResult(Enum):
+    """Result of submitting a piece of evidence."""
+
+    ACCEPTED = 'accepted'
+    OLD = 'older than what this robot already gave'
+    STALE = 'older than evidence_age_max'
+    CLOSED = 'from before a proposal or a change of the labels'
+    DECIDED = 'the subject is decided for good'
+    AGREED = 'at the level agreed, this evidence counts only in a ballot'
+    NO_POLICY = 'no subject of this name in swarm.yaml'
+    WRONG_LABELS = 'labels differ from those of the subject'
+    BAD_VALUES = 'log-likelihoods or weight out of range'
+    FULL = 'too many open subjects'
 
 
 @value

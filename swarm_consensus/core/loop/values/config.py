@@ -10,8 +10,8 @@ import msgspec
 
 from swarm_consensus.core.base.parameter import DERIVED
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decide.fusion.open_subjects import WEIGHT_MAX
 from swarm_consensus.core.decide.policy.policy import labels_max
+from swarm_consensus.core.decide.values.types import WEIGHT_MAX
 from swarm_consensus.core.loop.values.profile import Profile
 from swarm_consensus.core.radio.pacing.budget import (
     RATE_MIN,

@@ -17,12 +17,13 @@ from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.decide.policy.electorate import Electorate
 from swarm_consensus.core.decide.policy.policy import Policies
-from swarm_consensus.core.decide.policy.tuning import tuned_keys
+from swarm_consensus.core.decide.policy.tuning import PoliciesInForce, tuned_keys
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.health.finding_kinds import VERSIONS_DIFFER
 from swarm_consensus.core.log.raft.quorum import majority
-from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.log.raft.raft import Raft
 from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.loop.values.profile import (
     PART_BYTES,
@@ -34,8 +35,10 @@ from swarm_consensus.core.loop.values.profile import (
     encoded,
     profile_digest,
 )
+from swarm_consensus.core.members.peer_tracker import PeerTracker
 from swarm_consensus.core.members.runtime.membership_service import MembershipService
 from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.runtime.sender import Sender
 
 # A question is repeated after a quarter of the time that it has been open, within these limits.
 RETRY_NS = 100 * MILLISECOND
@@ -78,13 +81,24 @@ class ProfileExchange(Feature):
     messages = (ProfileDigest, ProfileRequest, ProfilePart)
     needs_disk = False
 
-    def __init__(self, core: Core, swim: MembershipService) -> None:
-        config = core.config
+    def __init__(
+        self,
+        config: RuntimeConfig,
+        raft: Raft,
+        members: PeerTracker,
+        sender: Sender,
+        swim: MembershipService,
+        *,
+        in_force: PoliciesInForce,
+        dropped: Counter[str],
+        now_ns: int,
+    ) -> None:
         self._config = config
-        self._raft = core.raft
-        self._members = core.members
-        self._sender = core.sender
-        self._coordinator = core.coordinator
+        self._raft = raft
+        self._members = members
+        self._sender = sender
+        self._in_force = in_force
+        self._dropped = dropped
         self._swim = swim
         policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
         settings = dict(config.profile.settings)
@@ -99,12 +113,12 @@ class ProfileExchange(Feature):
         # Peers whose profile is being fetched.
         self._fetching: dict[str, _Peer] = {}
         self._due_ns: int | None = None
-        self._now_ns = core.boot.time_ns
+        self._now_ns = now_ns
         # The voters and the state of the membership for which no digest is missing.
         self._complete_for: tuple[tuple[str, ...], int] | None = None
-        self._announce_ns = core.boot.time_ns
-        self._announce_from_ns = core.boot.time_ns
-        core.coordinator.electorate = self.electorate
+        self._announce_ns = now_ns
+        self._announce_from_ns = now_ns
+        self.policies_differ = False
 
     # -- messages ----------------------------------------------------------------------------------
 
@@ -167,7 +181,7 @@ class ProfileExchange(Feature):
         data = bytes(peer.data)
         peer.data = bytearray()
         if profile_digest(data) != peer.digest.profile:
-            self._coordinator.dropped['WRONG_PROFILE'] += 1
+            self._dropped['WRONG_PROFILE'] += 1
             return
         try:
             self._store_profile(self._peers_with_digest(peer.digest), decoded(data))
@@ -183,7 +197,7 @@ class ProfileExchange(Feature):
 
     def _store_profile(self, peers: Collection[_Peer], profile: Profile) -> None:
         same = profile.policies == self._profile.policies
-        self._coordinator.policies_differ |= not same
+        self.policies_differ |= not same
         policies = self._policies if same else Policies(profile.policies)
         for peer in peers:
             peer.profile = profile
@@ -333,7 +347,7 @@ class ProfileExchange(Feature):
 
     def _with_tunings(self, profile: Profile) -> Profile:
         """Return a profile with the log's keys in place of those that they override."""
-        tunings = self._coordinator.policies.tunings
+        tunings = self._in_force.tunings
         overrides = {
             f'subjects.{policy.name}.{key}': tuned
             for policy in profile.policies

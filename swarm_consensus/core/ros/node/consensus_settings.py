@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
-from swarm_consensus.core.decide.fusion.gossip import gossip_problem, liars_problem
+from swarm_consensus.core.decide.policy.gossip import gossip_problem, liars_problem
 from swarm_consensus.core.decide.policy.policy import (
     Policy,
     evidence_age_limit_ns,

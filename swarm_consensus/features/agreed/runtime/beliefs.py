@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
-from swarm_consensus.core.decide.coordinator import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.types import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOT_OVERHEAD_BYTES
 
 # Maximum size of the log-likelihoods in a ballot.

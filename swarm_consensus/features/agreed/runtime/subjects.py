@@ -28,10 +28,9 @@ from swarm_consensus.core.decide.beliefs.messages import (
     ProposeRequest,
 )
 from swarm_consensus.core.decide.coordinator import DecisionCoordinator
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.tuning import tuned_policy
-from swarm_consensus.core.decide.values.types import Decision, Level, RoundView
+from swarm_consensus.core.decide.values.types import Decision, EvidenceResult, Level, RoundView
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.radio.wire.errors import MalformedError
@@ -251,7 +250,7 @@ class AgreedSubjects:
         ballots = cast.ballots
         tuned = partial(tuned_policy, tuning=cast.tuning, robots=len(self._robots))
         before = self._outcome(ended.subject)
-        voters = self._coordinator.electorate(Level.AGREED, now_ns)
+        voters = self._coordinator.voters.electorate(Level.AGREED, now_ns)
         judged = partial(
             self._judge.epoch_outcome, ballots=ballots, before=before, epoch=ended.epoch
         )
@@ -275,12 +274,12 @@ class AgreedSubjects:
             self._retention.renew(ended.subject, now_ns)
         self._apply_outcome(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
         self._note_evidence(ended.subject, policy, ballots, now_ns)
-        if (
-            report := self._coordinator.on_evidence
-        ) and outcome.decided_epoch > before.decided_epoch:
+        listeners = self._coordinator.vote_listeners
+        if listeners and outcome.decided_epoch > before.decided_epoch:
             decision = in_force(ended.subject, outcome)
             if decision and (votes := self._judge.votes(policy, ballots)):
-                report(decision, tuned(policy), votes, True)
+                for listener in listeners:
+                    listener(decision, tuned(policy), votes, True)
 
     def _note_evidence(
         self, subject: str, policy: Policy, ballots: dict[str, Ballot | None], now_ns: int

@@ -87,15 +87,11 @@ class AgreedTables:
         coordinator = self.coordinator
         policy = coordinator.policy(subject)
         # A user's rule may depend on more than the beliefs.
-        if (
-            policy is None
-            or not coordinator.exchanges_beliefs(policy)
-            or is_entry_point(policy.fusion)
-        ):
+        if policy is None or not policy.exchanges_beliefs or is_entry_point(policy.fusion):
             return False
-        if not coordinator.policies_differ:
+        if not coordinator.voters.policies_differ:
             return True
-        voters = coordinator.electorate(Level.AGREED, now_ns)
+        voters = coordinator.voters.electorate(Level.AGREED, now_ns)
         if voters.own_policies_have_majority or policy.name not in coordinator.policies.tunings:
             return voters.own_policies_have_majority
         # The files may differ only in keys that the log overrides.
@@ -109,7 +105,7 @@ class AgreedTables:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""
         policy = agreed.policy
         mine = agreed.own_ballots.get(outcome.epoch)
-        if mine is None or not policy.takes_evidence or self.coordinator.exchanges_beliefs(policy):
+        if mine is None or not policy.takes_evidence or policy.exchanges_beliefs:
             return
         if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
             is_firm = outcome.status is Status.DECIDED

@@ -28,7 +28,8 @@ class EventLogTrail(Feature):
 
     def handle(self, request: TrailRequest, now_ns: int, outputs: list[Output]) -> None:
         """Start collecting."""
-        self._core.coordinator.on_evidence = self._on_decided
+        if not self._queue.is_enabled:
+            self._core.coordinator.vote_listeners.append(self._on_decided)
         self._queue.is_enabled = True
         self.dormant = False
 

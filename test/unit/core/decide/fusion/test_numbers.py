@@ -11,7 +11,6 @@ from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.decide.fusion.number_fusion import WeightedRow, fuse_numbers
-from swarm_consensus.core.decide.fusion.open_subjects import WEIGHT_MAX
 from swarm_consensus.core.decide.values.estimates import (
     DEVIATION_MIN,
     MAGNITUDE_MAX,
@@ -24,6 +23,7 @@ from swarm_consensus.core.decide.values.estimates import (
     quantities_of,
 )
 from swarm_consensus.core.decide.values.rule_names import NUMBER_RULES
+from swarm_consensus.core.decide.values.types import WEIGHT_MAX
 
 HEIGHT = Quantity('height', 0.05)
 HEADING = Quantity('heading', 0.05, is_angle=True)

@@ -9,9 +9,9 @@ import random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.decide.fusion.open_subjects import EvidenceResult, Subjects
+from swarm_consensus.core.decide.fusion.open_subjects import Subjects
 from swarm_consensus.core.decide.policy.policy import Policies, Policy, quorum_of
-from swarm_consensus.core.decide.values.types import Level, RobotEvidence, Status
+from swarm_consensus.core.decide.values.types import EvidenceResult, Level, RobotEvidence, Status
 
 MS = 1_000_000
 LABELS = ('cat', 'dog', 'fox')

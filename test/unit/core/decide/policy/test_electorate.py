@@ -11,7 +11,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decide.policy.electorate import ALONE, STRICTER
+from swarm_consensus.core.decide.policy.electorate import STRICTER, Electorate
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.types import Decision, Level, Status
 from swarm_consensus.core.members.comparison.exchange import ProfileExchange
@@ -221,7 +221,7 @@ def test_policy_comparison_does_not_delay_first_decision(level: Level, monkeypat
         return swarm.world.now_ns / SECOND
 
     compared_s = sum(map(first_s, range(3)))
-    monkeypatch.setattr(ProfileExchange, 'electorate', lambda *_: ALONE)
+    monkeypatch.setattr(ProfileExchange, 'electorate', lambda *_: Electorate(needed=1, same=1))
     assert (compared_s - sum(map(first_s, range(3)))) / 3 <= 0.04
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.decide.fusion.averages import AVERAGED_RULES
+from swarm_consensus.core.decide.values.rule_names import POOLS
 from swarm_consensus.core.decide.values.types import Gossip, Level
 
 # The product cannot be made robust, since the number of liars is unknown; the mean can.
@@ -24,8 +24,8 @@ def gossip_problem(gossip: Gossip, level: Level, rule: str) -> str:
         if rule in ROBUST_RULES:
             return ''
         return f'{said}, which trims log-likelihoods; write `fusion: {ROBUST_RULES[0]}`, not {rule}'
-    if rule not in AVERAGED_RULES:
-        known = ' or '.join(f'`fusion: {name}`' for name in AVERAGED_RULES)
+    if rule not in POOLS:
+        known = ' or '.join(f'`fusion: {name}`' for name in POOLS)
         return f'{said}, which sums the beliefs of the robots, as {known} do; {rule} needs `exact`'
     return ''
 

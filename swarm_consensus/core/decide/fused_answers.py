@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Collection
 
+from swarm_consensus.core.decide.answers.support import DecisionSupport
+from swarm_consensus.core.decide.challenges import is_unfavoured_change
+from swarm_consensus.core.decide.fusion.open_subjects import Subjects
 from swarm_consensus.core.decide.policy.policy import Policy
-from swarm_consensus.core.decide.values.types import Decision, Level, Verdict
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, Verdict
 
 # An answer is published again when its confidence has changed by this much.
 CONFIDENCE_STEP = 0.01
@@ -17,8 +20,10 @@ ANSWERS_MAX = 100_000
 class FusedAnswers:
     """The last published answer on each fused subject of one robot."""
 
-    def __init__(self, robot: str) -> None:
+    def __init__(self, robot: str, subjects: Subjects, support: DecisionSupport) -> None:
         self._robot = robot
+        self._subjects = subjects
+        self._support = support
         # Ordered from least to most recently judged.
         self._answers: OrderedDict[str, Decision] = OrderedDict()
         # Since when the verdicts on a subject have had a label that no robot favours.
@@ -38,7 +43,33 @@ class FusedAnswers:
         self._answers.pop(subject, None)
         self._unfavoured_ns.pop(subject, None)
 
-    def waits_for_deadline(
+    def is_change_early(self, subject: str, verdict: Verdict, policy: Policy, now_ns: int) -> bool:
+        """Return whether a verdict must wait: it may be a mix of two scenes, or only noise."""
+        current = self._answers.get(subject)
+        if current is None:
+            return False
+        if policy.numbers:
+            doubt = self._support.objections.against(subject, current.choice)
+            is_near = policy.is_same_answer(current.choice, verdict.choice)
+            return is_near and doubt is not None and now_ns < doubt.due_ns
+        is_mix = is_unfavoured_change(self._subjects, current, verdict, policy, now_ns)
+        if self._waits_for_deadline(subject, is_mix, policy.deadline_ns, now_ns):
+            return True
+        objections = self._support.objections
+        objection = objections.against(subject, verdict.choice)
+        if objection is None:
+            return False
+        if verdict.status is Status.DECIDED:
+            return True
+        is_held = not self._support.with_age_or_expired(current, now_ns).expired
+        is_firm = is_held and current.status is Status.DECIDED
+        is_noise = verdict.status is Status.LOW_CONFIDENCE and not objections.is_disputed(subject)
+        if is_firm and is_noise:
+            return True
+        objections.make_due(subject, now_ns)
+        return False
+
+    def _waits_for_deadline(
         self, subject: str, is_unfavoured: bool, deadline_ns: int, now_ns: int
     ) -> bool:
         """Return whether the verdicts have had an unfavoured label for less than a deadline."""
@@ -68,7 +99,7 @@ class FusedAnswers:
         is_close = abs(answer.confidence - verdict.confidence) < CONFIDENCE_STEP
         return is_close and self.has_same_basis(subject, verdict)
 
-    def revise(self, subject: str, verdict: Verdict, *, reason: str, latency_ns: int) -> Decision:
+    def revise(self, subject: str, verdict: Verdict, reason: str, now_ns: int) -> Decision:
         """Make a verdict the next revision of the answer."""
         before = self._answers.pop(subject, None)
         if len(self._answers) >= ANSWERS_MAX:
@@ -85,7 +116,7 @@ class FusedAnswers:
             term=0,
             proposer=self._robot,
             voters=verdict.voters,
-            latency_s=latency_ns * 1e-9,
+            latency_s=(self._subjects.elapsed_ns(subject, now_ns) or 0) * 1e-9,
             reason=reason,
             robots=verdict.robots,
             oldest_age_s=verdict.oldest_ns * 1e-9,
