@@ -12,7 +12,6 @@ from dataclasses import dataclass, field
 import itertools
 from random import Random
 
-from swarm_consensus.core.decide.coordinator import DecisionCoordinator
 from swarm_consensus.core.decide.exchange.fused_subjects import FusedSubjects
 from swarm_consensus.core.decide.fusion.averages import (
     components,
@@ -28,7 +27,7 @@ from swarm_consensus.core.decide.protocol.averaging import Averaging, AveragingC
 from swarm_consensus.core.decide.protocol.messages import Shares
 from swarm_consensus.core.decide.protocol.neighbours import Neighbours
 from swarm_consensus.core.decide.values.types import Gossip
-from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.interface.core import Core
 
 # The count is stable if, over this many rounds, it varies by less than the absolute or relative
 # limit.
@@ -51,15 +50,8 @@ class _Average:
 class Averages(FusedSubjects[_Average]):
     """One robot's averages by subject; see `FusedSubjects` for the parameters."""
 
-    def __init__(
-        self,
-        config: RuntimeConfig,
-        incarnation: int,
-        coordinator: DecisionCoordinator,
-        neighbours: Neighbours,
-        random: Random,
-    ) -> None:
-        super().__init__(config, incarnation, coordinator, neighbours, random)
+    def __init__(self, core: Core, neighbours: Neighbours, random: Random) -> None:
+        super().__init__(core, neighbours, random)
         self._sessions = itertools.count(1)
 
     def join_subject(self, subject: str, policy: Policy) -> _Average | None:

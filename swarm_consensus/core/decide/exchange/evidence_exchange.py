@@ -116,11 +116,9 @@ class EvidenceExchange(Feature):
 
     def __init__(self, core: Core) -> None:
         config = core.config
-        incarnation = core.boot.incarnation
-        coordinator = core.coordinator
         random = core.random_for('evidence')
         self._config = config
-        self._coordinator = coordinator
+        self._coordinator = core.coordinator
         self._signer = ItemSigner(core)
         # Subjects with new evidence are added to this set.
         self._touched = core.touched
@@ -137,13 +135,13 @@ class EvidenceExchange(Feature):
             policy.takes_evidence and policy.exchanges_beliefs for policy in config.policies
         )
         self._relay = Relay(
-            relay_config(config, incarnation),
+            relay_config(config, core.boot.incarnation),
             random,
             self._admit_item,
             self._signer.verify,
             self._wants_topic,
         )
-        self._fusion_arguments = (config, incarnation, coordinator, self._relay.neighbours, random)
+        self._fusion_arguments = (core, self._relay.neighbours, random)
         modes = {policy.gossip for policy in config.policies}
         self._uses_robust = Gossip.ROBUST in modes
         # The methods that some subject uses; the others are imported only to reject a message.

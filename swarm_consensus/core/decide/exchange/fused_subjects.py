@@ -9,9 +9,10 @@ from collections import Counter
 from random import Random
 from typing import Generic, Protocol, TypeVar
 
-from swarm_consensus.core.decide.coordinator import DecisionCoordinator
 from swarm_consensus.core.decide.protocol.effects import FusionEffects
 from swarm_consensus.core.decide.protocol.neighbours import Neighbours
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import NEVER
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 
 # Topic on which robots announce their neighbours; no subject has an empty name.
@@ -62,22 +63,15 @@ class FusedSubjects(Generic[WorkT]):
     :ivar round_ticks: number of ticks between rounds.
     """
 
-    def __init__(
-        self,
-        config: RuntimeConfig,
-        incarnation: int,
-        coordinator: DecisionCoordinator,
-        neighbours: Neighbours,
-        random: Random,
-    ) -> None:
-        self._config = config
-        self._incarnation = incarnation
-        self._coordinator = coordinator
+    def __init__(self, core: Core, neighbours: Neighbours, random: Random) -> None:
+        self._config = core.config
+        self._incarnation = core.boot.incarnation
+        self._coordinator = core.coordinator
         self._neighbours = neighbours
         self._random = random
         self._subjects: dict[str, WorkT] = {}
         self._now = 0
-        self.round_ticks = hello_ticks(config, config.belief_resend_ns)
+        self.round_ticks = hello_ticks(core.config, core.config.belief_resend_ns)
 
     def pass_time(self, ticks: int) -> None:
         """Advance the timers by `ticks`."""
@@ -87,9 +81,8 @@ class FusedSubjects(Generic[WorkT]):
 
     def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
-        if not self._subjects:
-            return 2**62
-        return min([state.protocol.ticks_until_due() for state in self._subjects.values()])
+        due = [state.protocol.ticks_until_due() for state in self._subjects.values()]
+        return min(due, default=NEVER)
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""

@@ -19,7 +19,6 @@ import numpy as np
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decide.coordinator import DecisionCoordinator
 from swarm_consensus.core.decide.exchange.fused_subjects import HEARS_TOPIC, FusedSubjects
 from swarm_consensus.core.decide.fusion.averages import bounded
 from swarm_consensus.core.decide.fusion.contradiction import unless_rejected
@@ -31,7 +30,7 @@ from swarm_consensus.core.decide.protocol.neighbours import Neighbours
 from swarm_consensus.core.decide.protocol.robust import RobustConfig, RobustEstimator
 from swarm_consensus.core.decide.protocol.robustness import is_robust
 from swarm_consensus.core.decide.values.types import Gossip
-from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.wire.errors import MalformedError
 
@@ -68,15 +67,8 @@ class _Estimate:
 class RobustFusion(FusedSubjects[_Estimate]):
     """One robot's robust estimates by subject; see `FusedSubjects` for the parameters."""
 
-    def __init__(
-        self,
-        config: RuntimeConfig,
-        incarnation: int,
-        coordinator: DecisionCoordinator,
-        neighbours: Neighbours,
-        random: Random,
-    ) -> None:
-        super().__init__(config, incarnation, coordinator, neighbours, random)
+    def __init__(self, core: Core, neighbours: Neighbours, random: Random) -> None:
+        super().__init__(core, neighbours, random)
         # Neighbour masks announced by peers, and the last mask announced by this robot.
         self._hears: dict[str, int] = {}
         self._announced = b''
