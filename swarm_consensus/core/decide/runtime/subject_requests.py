@@ -34,6 +34,7 @@ from swarm_consensus.core.decide.beliefs.messages import (
     SubjectInput,
 )
 from swarm_consensus.core.decide.exchange.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.decide.pending_requests import REQUESTS_MAX
 from swarm_consensus.core.decide.runtime.decision_commands import DecisionCommands, DecisionProposal
 from swarm_consensus.core.decide.values.types import (
     Decision,
@@ -48,7 +49,6 @@ from swarm_consensus.core.log.state.replicated import Event
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.loop.interface.requests import REQUESTS_MAX
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.members.admission import Admission
 from swarm_consensus.core.radio.wire.frame import TrafficClass

@@ -26,7 +26,7 @@ from swarm_consensus.core.base.images import ImageError
 SESSIONS_MAX = 10_000
 OUTCOMES_MAX = 100_000
 OUTCOME_BYTES_MAX = 8 << 20
-# Exceeds the number of requests a robot can have in flight (core/loop/interface/requests.py).
+# Exceeds the number of requests a robot can have in flight (core/decide/pending_requests.py).
 SESSION_OUTCOMES_MAX = 8_192
 
 _SEQUENCE_DIGITS_MAX = 18

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decide.coordinator import DecisionCoordinator
+from swarm_consensus.core.decide.pending_requests import Requests
 from swarm_consensus.core.log.lease_clock import LeaseClock
 from swarm_consensus.core.log.log_writer import LogWriter
 from swarm_consensus.core.log.proposals import Proposals
@@ -17,7 +18,6 @@ from swarm_consensus.core.log.request_ids import RequestIds
 from swarm_consensus.core.log.state.commands import AnyCommand
 from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.interface.carried_items import CarriedItems
-from swarm_consensus.core.loop.interface.requests import Requests
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.members.log_members import LogMembers
