@@ -10,6 +10,7 @@ include_patterns = [
     'bench/results/*.md',
     'docs/*',
     'models/*.md',
+    'swarm_consensus/core/decide/README.md',
     'swarm_consensus/features/**/README.md',
 ]
 exclude_patterns = ['.*', 'build', 'install', 'log']

@@ -258,6 +258,18 @@ def test_reading_guide_of_the_architecture_names_real_files_and_every_feature() 
     assert {'agreed', *re.findall(r'`(\w+)`', features)} == set(FEATURES)
 
 
+def test_readme_of_decide_names_real_files_and_every_directory() -> None:
+    decide = SOURCE / 'core' / 'decide'
+    readme = (decide / 'README.md').read_text()
+    files = re.findall(r'`([\w/]+\.py)`', readme)
+    assert files
+    assert [
+        file for file in files if not any((at / file).exists() for at in (decide, SOURCE))
+    ] == []
+    listed = re.findall(r'^\| `(\w+)/`', readme, re.MULTILINE)
+    assert sorted(listed) == sorted(path.parent.name for path in decide.glob('*/__init__.py'))
+
+
 def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -> None:
     imported: dict[str, set[str]] = {name: set() for name in FEATURES}
     for path, text in sources().items():

@@ -1,1 +1,1 @@
-"""This robot's own beliefs: their validation, their health and their rate."""
+"""This robot's own beliefs (validation, health, rate), and the loop's messages about subjects."""

@@ -132,7 +132,7 @@ class DecisionRepeated(DecisionMade):
 
 @value
 class DecisionUpdated(DecisionMade):
-    """A published revision with newer numbers (live_estimates.py); it is no event to record."""
+    """A published revision with newer numbers (`LiveEstimates`); it is no event to record."""
 
 
 @value

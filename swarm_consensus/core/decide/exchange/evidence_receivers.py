@@ -1,7 +1,7 @@
 """
 Chooses the receivers of evidence.
 
-In a large swarm (overlay.py), evidence on a committed subject goes to the voters, which decide.
+In a large swarm (`Overlay`), evidence on a committed subject goes to the voters, which decide.
 Other evidence goes to all robots, and neighbours repair losses. In a still larger swarm, both kinds
 go through a gatherer (gathering.py).
 """

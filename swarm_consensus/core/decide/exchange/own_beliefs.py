@@ -339,7 +339,7 @@ def _changes_fusion(
     Return whether the new belief must replace the one that was sent.
 
     It must if it noticeably lowers the confidence or the guessed label, may complete a decision, or
-    may change whether the robots reject the leading label. `Shortlist` has the method.
+    may change whether the robots reject the leading label. `Shortlist` explains the method.
     """
     divisor = design_effect(shortlist.robots, policy.correlation)
     new_weight = new.weight(policy, now_ns) / divisor

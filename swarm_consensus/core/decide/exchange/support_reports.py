@@ -30,7 +30,7 @@ from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 
-# Factor on the time between reports in a crowded swarm (overlay.py).
+# Factor on the time between reports in a crowded swarm (`Overlay`).
 CROWDED_STRETCH = 2
 UNEXPLAINED = 'the leader has evidence against it; the voters know who says what'
 

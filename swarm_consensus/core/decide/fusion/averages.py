@@ -1,7 +1,7 @@
 """
 Sum-based fusion: each robot's contribution and the result of summing them.
 
-The pools are sums of one vector per robot (fusion.py), so a swarm of any size can fuse by addition
+The pools are sums of one vector per robot (rules.py), so a swarm of any size can fuse by addition
 (core/decide/protocol/averaging.py). A vector contains, in order: the weighted log-likelihoods
 (log-linear pool only), the weighted probabilities, the weight, and the weighted sum of squared
 probabilities, which gives the spread.

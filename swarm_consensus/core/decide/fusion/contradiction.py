@@ -36,7 +36,7 @@ class BestLabel:
 
     :param index: index of the label.
     :param disagreement: who says what, if the robots contradict each other; otherwise ''.
-    :param numbers: the answer of a subject of numbers, which has no label (estimates.py).
+    :param numbers: the answer of a subject of numbers, which has no label (values/estimates.py).
     """
 
     index: int

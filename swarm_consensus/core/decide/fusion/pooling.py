@@ -1,7 +1,7 @@
 """
 Pooling of the robots' votes into one distribution, bit-identical on every robot.
 
-The log-linear and linear pools match fusion.py. Plurality is the share of robots, or of their
+The log-linear and linear pools match rules.py. Plurality is the share of robots, or of their
 weights, that rank a label best. Median and trimmed mean are computed per label and normalized to
 sum to 1. If more than half of the robots (or all but `trim` on each side) are honest, the others
 cannot move a label outside the honest range before normalization (the coordinate-wise rules of Yin

@@ -1,8 +1,8 @@
 """
 The table of one subject: the newest belief of each robot, and their fusion.
 
-`Subjects` (subjects.py) keeps a table for each open subject. It stores local and peer evidence with
-`put`, and checks the result of `fused` against the policy. fusion.py has the arithmetic.
+`Subjects` (open_subjects.py) keeps a table for each open subject. It stores local and peer evidence
+with `put`, and checks the result of `fused` against the policy. rules.py has the arithmetic.
 
 Times are in nanoseconds of the local monotonic clock. A peer's evidence carries its age, so clocks
 are never compared.
@@ -51,11 +51,11 @@ class Fused:
     :param robots: number of contributing robots.
     :param voters: sorted names of the contributing robots; () if the names are unknown.
     :param oldest_ns: age of the oldest evidence.
-    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 except at level fused.
+    :param spread: disagreement between the robots, 0..1 (rules.py); -1 except at level fused.
     :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
     :param disagreement: the label of each robot, if `best` is only a guess (contradiction.py).
         For numbers, why an interval exceeds the tolerance.
-    :param numbers: the answer of a subject of numbers, which has no label (estimates.py).
+    :param numbers: the answer of a subject of numbers, which has no label (values/estimates.py).
     :param drifts: how each of these numbers changes.
     """
 

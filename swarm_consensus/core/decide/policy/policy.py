@@ -1,11 +1,12 @@
 """
 Policies that define when a subject has enough evidence for a decision.
 
-Each entry of `subjects` in swarm.yaml becomes a `Policy`, which `Subjects.verdict` (subjects.py)
-applies: once `quorum` robots have evidence, it waits up to `settle` for the others. The best label
-is DECIDED if it reaches `confidence` and the robots do not reject it (contradiction.py). Otherwise
-the subject waits for more evidence until `deadline`, and is then LOW_CONFIDENCE or UNDECIDED. An
-answer without the requested robustness against liars is NOT_ROBUST.
+Each entry of `subjects` in swarm.yaml becomes a `Policy`, which `Subjects.verdict`
+(fusion/open_subjects.py) applies: once `quorum` robots have evidence, it waits up to `settle` for
+the others. The best label is DECIDED if it reaches `confidence` and the robots do not reject it
+(fusion/contradiction.py). Otherwise the subject waits for more evidence until `deadline`, and is
+then LOW_CONFIDENCE or UNDECIDED. An answer without the requested robustness against liars is
+NOT_ROBUST.
 """
 
 from __future__ import annotations
@@ -47,7 +48,7 @@ class Policy:
     :param support: at AGREED, the number of robots that must make the same proposal. It is not
         the support of a decision by evidence.
     :param liars: number of lying robots that robust gossip tolerates.
-    :param numbers: what the robots measure, if the subject has no labels (estimates.py).
+    :param numbers: what the robots measure, if the subject has no labels (values/estimates.py).
         `labels_hash` is then their `numbers_hash`.
     :param is_expiry_written: whether swarm.yaml has `expires_after`, so that no tuning moves it.
     """

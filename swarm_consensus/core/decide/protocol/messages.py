@@ -109,7 +109,7 @@ class Items:
 @value
 class PassOn:
     """
-    Asks the receiver to pass an item of the sender on to the robots that need it (gathering.py).
+    Asks the receiver to pass an item of the sender on to the robots that need it (`Gatherer`).
 
     :param can_wait: whether the item only renews the previous one, or is a repeat.
     """
@@ -127,7 +127,7 @@ class Gathered:
 
 @value
 class DelayProbe:
-    """Measures the round trip in the traffic class of evidence (pace.py); it is echoed at once."""
+    """Measures the round trip in the traffic class of evidence (`EvidencePace`); it is echoed."""
 
     number: int
     is_reply: bool

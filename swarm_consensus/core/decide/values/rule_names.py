@@ -6,13 +6,13 @@ import re
 
 from swarm_consensus.core.decide.values.types import Level
 
-# Evidence pools, supported at every level (fusion.py, pooling.py).
+# Evidence pools, supported at every level (fusion/rules.py, fusion/pooling.py).
 POOLS = ('log_linear', 'linear')
-# Rules for subjects of numbers, at every level (number_fusion.py).
+# Rules for subjects of numbers, at every level (fusion/number_fusion.py).
 NUMBER_RULES = (*POOLS, 'median')
 # Sightings add up, and a robot that sees nothing does not outweigh them.
 ANY = 'any'
-# Rules for incremental fusion, at the fused and committed levels (fusion.py).
+# Rules for incremental fusion, at the fused and committed levels (fusion/rules.py).
 FUSION_RULES = (*NUMBER_RULES, ANY)
 # Rules that require all robots to evaluate the same ballots.
 COUNTS = ('plurality', 'weighted_plurality')
@@ -34,7 +34,7 @@ def rule_problem(rule: str, level: Level) -> str:
     Return why a rule is invalid at a level and how to fix it, or '' if it is valid.
 
     The message follows the setting's name: `subject.sign.fusion is 'x', ...`. An entry point's
-    existence is checked when it is loaded (entry_point.py).
+    existence is checked when it is loaded (fusion/entry_point.py).
     """
     if level is not Level.AGREED:
         if rule in FUSION_RULES:

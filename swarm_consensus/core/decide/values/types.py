@@ -94,7 +94,7 @@ class Verdict:
 
     :param robots: number of contributing robots.
     :param oldest_ns: age of the oldest evidence.
-    :param spread: disagreement between the robots (fusion.spread).
+    :param spread: disagreement between the robots (fusion/rules.py).
     :param reason: explanation if the result is not guaranteed, or if the robots disagree.
     """
 
@@ -145,7 +145,7 @@ class Decision:
     :param robots: number of contributing robots.
     :param oldest_age_s: age of the oldest belief in the evidence that last supported the decision,
         at the time of this answer; -1 if this robot does not know, and for proposed values.
-    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 (unknown) except at
+    :param spread: disagreement between the robots, 0..1 (fusion/rules.py); -1 (unknown) except at
         level FUSED.
     """
 
