@@ -31,7 +31,7 @@ from swarm_consensus.core.decide.fused_answers import FusedAnswers
 from swarm_consensus.core.decide.fusion.open_subjects import Subjects
 from swarm_consensus.core.decide.fusion.summary import BeliefBounds
 from swarm_consensus.core.decide.fusion.table import AgreedRule, Fused
-from swarm_consensus.core.decide.idle_times import IdleTimes
+from swarm_consensus.core.decide.instance_use import InstanceUse
 from swarm_consensus.core.decide.policy.electorate import Electorate, VoterPolicies
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
@@ -52,7 +52,6 @@ from swarm_consensus.core.log.request_ids import RequestIds
 from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 
-RECENT_INSTANCES_MAX = 200_000
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 PARTIAL_TABLE = 'this robot is a learner, and the leader may have more evidence'
 
@@ -79,13 +78,13 @@ class DecisionCoordinator:
     :param policies: the policies in force; the log may change those of swarm.yaml.
     :param voters: the policies of the other robots.
     :ivar subjects: the open subjects and their evidence.
+    :ivar fused: the answers of the level FUSED.
     :ivar attempts: the verdicts that wait to be committed.
+    :ivar use: whether each instance is still observed or needed.
     :ivar support: when evidence last supported each decision.
     :ivar belief_health: tracks whether this robot's beliefs are accepted, and if not, why.
     :ivar vote_listeners: called if this robot has new votes for a decision: with the decision, its
         policy, the votes and whether it was made from exactly these.
-    :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
-    :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     """
 
     def __init__(
@@ -104,7 +103,7 @@ class DecisionCoordinator:
         self.voters = voters
         self.dropped = dropped
         self.attempts = CommitAttempts(config, state, request_ids)
-        self._recent = IdleTimes(RECENT_INSTANCES_MAX)
+        self.use = InstanceUse(policies)
         self.subjects = Subjects(
             policies,
             config.subjects_open_max,
@@ -119,11 +118,9 @@ class DecisionCoordinator:
             describe=self._describe_evidence,
         )
         self._approval = VoterApproval(self.subjects, policies)
-        self._fused = FusedAnswers(config.robot, self.subjects, self.support)
+        self.fused = FusedAnswers(config.robot, self.subjects, self.support)
         self.belief_health = BeliefHealth(config, policies)
         self.vote_listeners: list[VoteListener] = []
-        self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
-        self.in_use: Callable[[str], bool] = lambda subject: False
         # These parts call the coordinator, so they are created later. Each attaches itself once.
         self._agreed: AgreedHooks | None = None
         self._is_partial: Callable[[], bool] | None = None
@@ -153,7 +150,7 @@ class DecisionCoordinator:
         if outcome is not EvidenceResult.ACCEPTED:
             self.dropped[outcome.name] += 1
         if evidence.robot != self._config.robot:
-            self.record_subject_seen(evidence.subject, now_ns)
+            self.use.record_seen(evidence.subject, now_ns)
             self.subjects.absences.on_evidence(evidence.robot)
             self.belief_health.on_peer_evidence(evidence.robot, evidence.subject, outcome, now_ns)
         return outcome
@@ -175,7 +172,7 @@ class DecisionCoordinator:
         """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
         if fused is not None:
             self.belief_health.on_subject_observed(subject, now_ns)
-            self.record_subject_seen(subject, now_ns)
+            self.use.record_seen(subject, now_ns)
         self.subjects.set_swarm_fusion(subject, fused, now_ns)
 
     def remove_robots(self, robots: Collection[str]) -> list[str]:
@@ -327,14 +324,14 @@ class DecisionCoordinator:
         self, subject: str, verdict: Verdict, policy: Policy, now_ns: int
     ) -> Decision | None:
         self.subjects.mark_evictable(subject)
-        if self._fused.is_change_early(subject, verdict, policy, now_ns):
+        if self.fused.is_change_early(subject, verdict, policy, now_ns):
             return None
-        if self._fused.is_unchanged(subject, verdict, policy):
+        if self.fused.is_unchanged(subject, verdict, policy):
             return None
-        has_same_basis = self._fused.has_same_basis(subject, verdict)
+        has_same_basis = self.fused.has_same_basis(subject, verdict)
         reason = verdict.reason or low_confidence_reason(self.belief_health, subject, verdict)
-        decision = self._fused.revise(subject, verdict, reason, now_ns)
-        self.record_subject_seen(subject, now_ns)
+        decision = self.fused.revise(subject, verdict, reason, now_ns)
+        self.use.record_seen(subject, now_ns)
         if not has_same_basis:
             # With averaging, each robot holds only its own evidence.
             votes = self._evidence_of(subject, verdict.voters or (self._config.robot,), now_ns)
@@ -410,7 +407,7 @@ class DecisionCoordinator:
         if level is Level.COMMITTED:
             return self._state.ledger.current(subject)
         if level is Level.FUSED:
-            return self._fused.get(subject)
+            return self.fused.get(subject)
         return None if self._agreed is None else self._agreed.decision_in_force(subject)
 
     def answer(self, subject: str, now_ns: int) -> Decision | None:
@@ -418,11 +415,6 @@ class DecisionCoordinator:
         self._refresh_support(subject, now_ns)
         current = self.decision_in_force(subject)
         return None if current is None else self.support.with_age_or_expired(current, now_ns)
-
-    @property
-    def fused_subjects(self) -> Collection[str]:
-        """Return the subjects that have an answer at the level FUSED."""
-        return self._fused.subjects
 
     def is_final(self, subject: str) -> bool:
         """Return whether evidence can no longer change a subject's decision."""
@@ -451,11 +443,6 @@ class DecisionCoordinator:
         """Return a robot's weight at the level AGREED, or None if its evidence does not count."""
         return None if self._agreed is None else self._agreed.weight(robot)
 
-    def own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
-        """Return this robot's unexpired evidence on a subject and its age in ns."""
-        held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
-        return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
-
     def _policy_and_rule(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
         return (policy, None) if self._agreed is None else self._agreed.policy_and_rule(policy)
 
@@ -469,35 +456,17 @@ class DecisionCoordinator:
             self.attempts.remove(subject)
             self.subjects.close(subject, barred_ns=now_ns)
 
-    # -- keep --------------------------------------------------------------------------------------
-
-    def record_subject_seen(self, subject: str, now_ns: int) -> None:
-        """Record that a robot observes a subject, whether or not its belief counts."""
-        policy = self.policies.find(subject)
-        if policy is None:
-            return
-        if policy.level is Level.COMMITTED:
-            self.on_seen(subject, now_ns)
-        elif keep_ns := policy.keep_ns_of(subject):
-            self._recent.record_use(subject, now_ns, keep_ns=keep_ns)
-
-    def last_evidence_ns(self, subject: str, now_ns: int) -> int | None:
-        """Return when an agreed instance was last seen or in use; None if not within `keep`."""
-        return now_ns if self.in_use(subject) else self._recent.last_use_ns(subject)
-
     def forget(self, subject: str, now_ns: int) -> None:
         """Drop all local state of a subject whose decision was forgotten."""
         self.attempts.remove(subject)
-        self._fused.forget(subject)
+        self.fused.forget(subject)
         self.support.forget(subject, now_ns)
         self.subjects.close(subject)
 
     def forget_unused_instances(self, now_ns: int) -> None:
         """Forget the fused and the undecided instances whose `keep` has passed."""
-        for subject in self._recent.take_expired(now_ns):
-            if self.in_use(subject):
-                self.record_subject_seen(subject, now_ns)
-            elif self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:
+        for subject in self.use.take_unused(now_ns):
+            if self.level(subject) is Level.FUSED or self.decision_in_force(subject) is None:
                 self.forget(subject, now_ns)
 
     # -- explanations ------------------------------------------------------------------------------

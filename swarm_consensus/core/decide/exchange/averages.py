@@ -103,7 +103,7 @@ class Averages(FusedSubjects[_Average]):
         return news
 
     def _set_own_input(self, subject: str, average: _Average, now_ns: int) -> None:
-        own = self._coordinator.own_evidence(subject, now_ns)
+        own = self._own_evidence(subject, now_ns)
         if own is None:
             average.protocol.set_input(None)
             return

@@ -11,6 +11,7 @@ from typing import Generic, Protocol, TypeVar
 
 from swarm_consensus.core.decide.protocol.effects import FusionEffects
 from swarm_consensus.core.decide.protocol.neighbours import Neighbours
+from swarm_consensus.core.decide.values.types import RobotEvidence
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER
 from swarm_consensus.core.loop.values.config import RuntimeConfig
@@ -87,6 +88,11 @@ class FusedSubjects(Generic[WorkT]):
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
         raise NotImplementedError
+
+    def _own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
+        """Return this robot's unexpired evidence on a subject and its age in ns."""
+        held = self._coordinator.subjects.beliefs(subject, now_ns).get(self._config.robot)
+        return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
 
     def take_effects(self) -> list[FusionEffects | None]:
         """Return the messages to send now."""

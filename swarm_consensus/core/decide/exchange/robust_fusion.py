@@ -151,7 +151,7 @@ class RobustFusion(FusedSubjects[_Estimate]):
         for subject, estimate in self._subjects.items():
             # The log may have tuned the policy.
             estimate.policy = self._coordinator.policy(subject) or estimate.policy
-            own = self._coordinator.own_evidence(subject, now_ns)
+            own = self._own_evidence(subject, now_ns)
             if own is None:
                 estimate.protocol.set_input(None)
             else:

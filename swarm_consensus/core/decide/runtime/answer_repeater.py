@@ -150,7 +150,7 @@ class AnswerRepeater(Feature):
 
     def _decided_subjects(self) -> Collection[str]:
         agreed = () if self._agreed is None else self._agreed.subjects.decided
-        return [*self._coordinator.fused_subjects, *agreed, *self._core.state.ledger.in_force]
+        return [*self._coordinator.fused.subjects, *agreed, *self._core.state.ledger.in_force]
 
     def _begin_catch_up(self) -> None:
         """Go once round all subjects quickly. The round goes on, so no subscriber starves one."""

@@ -59,7 +59,7 @@ class Forgetting(Feature):
         self._round_ns = core.boot.time_ns
         self.dormant = not periods_ns and self._instances.is_empty
         if not self.dormant:
-            core.coordinator.on_seen = self._on_evidence
+            core.coordinator.use.listeners.append(self._on_evidence)
             self._track_new_decisions(core.boot.time_ns)
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
@@ -115,7 +115,7 @@ class Forgetting(Feature):
 
     def _get_and_refresh_instance(self, subject: str, now_ns: int) -> KeptInstance | None:
         """Return an instance. Its use by a feature, such as the object map, counts as evidence."""
-        if self._core.coordinator.in_use(subject):
+        if self._core.coordinator.use.is_needed(subject):
             self._instances.on_evidence(subject, now_ns)
         return self._instances.get(subject)
 

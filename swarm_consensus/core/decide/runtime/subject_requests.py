@@ -175,7 +175,7 @@ class SubjectRequests(Feature):
             # A belief may leave out its hash, but its log-likelihoods are no measurement.
             self._coordinator.dropped[EvidenceResult.WRONG_LABELS.name] += 1
             return
-        self._coordinator.record_subject_seen(belief.subject, now_ns)
+        self._coordinator.use.record_seen(belief.subject, now_ns)
         self._timing.record(
             belief, policy, now_ns, is_final=self._coordinator.is_final(belief.subject)
         )

@@ -188,7 +188,7 @@ class Retention:
     def _announce_used(self, census: str, shard: _Shard, now_ns: int) -> None:
         keys = []
         for subject, instance in shard.instances.items():
-            evidence_ns = self._core.coordinator.last_evidence_ns(subject, now_ns)
+            evidence_ns = self._core.coordinator.use.last_use_ns(subject, now_ns)
             if evidence_ns is not None and evidence_ns != instance.evidence_ns:
                 instance.evidence_ns = evidence_ns
                 self._times.record_use(subject, evidence_ns)

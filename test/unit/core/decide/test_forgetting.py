@@ -43,13 +43,15 @@ def test_evidence_of_one_robot_keeps_a_final_decision(on_leader: bool, keep_s: i
     assert not swarm.subjects()
 
 
-def test_use_by_a_feature_of_a_follower_keeps_an_instance() -> None:
+def test_use_by_any_feature_of_a_follower_keeps_an_instance() -> None:
     swarm = DecidingSwarm('keep: 2')
-    swarm.world.runtime(swarm.followers[0])._core.coordinator.in_use = {'sign/mapped'}.__contains__
-    swarm.propose('sign/mapped')
+    needed = ('sign/mapped', 'sign/searched')
+    for subject in needed:
+        swarm.world.runtime(swarm.followers[0])._core.coordinator.use.users.append(subject.__eq__)
+        swarm.propose(subject)
     swarm.propose('sign/gone')
     swarm.run(8)
-    assert swarm.subjects() == {'sign/mapped'}
+    assert swarm.subjects() == set(needed)
 
 
 def test_restarts_of_all_robots_neither_hasten_nor_starve_forgetting() -> None:

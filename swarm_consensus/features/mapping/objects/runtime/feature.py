@@ -37,7 +37,7 @@ class ObjectFeature(Feature):
         self._subject_prefix = f'{core.config.of(ObjectSettings).objects_subject}/object_'
         # None until the map has started; until then, any object may be on it.
         self._subjects: frozenset[str] | None = None
-        core.coordinator.in_use = self._is_on_map
+        core.coordinator.use.users.append(self._is_on_map)
 
     def _is_on_map(self, subject: str) -> bool:
         if self._subjects is None:
