@@ -36,7 +36,7 @@ from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.site.shape import RobotShape, footprint_from, shape_from
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.labels import distinct, read_label_file
+from swarm_consensus.inference.labels import NOT_A_LABEL, distinct, read_label_file
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotUnreadableError
 from swarm_consensus.operations.setup.from_robot.survey import with_robot
 from swarm_consensus.operations.setup.model_settings import (
@@ -408,7 +408,7 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     models = try_models(specs)
     if models.wrong:
         reason = '\n'.join(models.wrong)
-        lacks_labels = 'labels' in reason and not new.labels and 'not a label' not in reason
+        lacks_labels = 'labels' in reason and not new.labels and NOT_A_LABEL not in reason
         raise ValueError(f'{reason}\n{_LABELS_HINT}' if lacks_labels else reason)
     # The assumption for a classifier is among the notes on its model.
     for doubt in models.doubtful + (models.assumed if new.detector else []):

@@ -17,6 +17,7 @@ FILE_BYTES_MAX = 1_000_000
 # Label of a class number that the model does not use.
 UNUSED = 'N/A'
 _BACKGROUND = re.compile(r'_*(background|bg|no[ _-]?object)_*|n/a|\?\?\?', re.IGNORECASE)
+NOT_A_LABEL = 'which is not a label of the model'
 _SHOWN_MAX = 10
 
 
@@ -120,8 +121,8 @@ def why_not_a_label(name: str, labels: Sequence[str], objects: Mapping[int, str]
     near = [label for label in by_lower if name.lower() in (label, *label.split())]
     near += difflib.get_close_matches(name.lower(), by_lower, 1, 0.6)
     if near:
-        return f'which is not a label of the model; did you mean {by_lower[near[0]]!r}?'
-    return f'which is not a label of the model; its labels are {abridged([*objects.values()])}'
+        return f'{NOT_A_LABEL}; did you mean {by_lower[near[0]]!r}?'
+    return f'{NOT_A_LABEL}; its labels are {abridged([*objects.values()])}'
 
 
 def abridged(labels: Sequence[str]) -> str:

@@ -13,7 +13,14 @@ from functools import partial
 from itertools import count
 from random import Random
 
-from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
+from swarm_consensus.core.base.reasons import (
+    EXPIRED,
+    OTHER_AGREED_REVISION,
+    OTHER_REVISION,
+    ReasonCode,
+    code_of,
+    match_reason,
+)
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.decide.beliefs.messages import (
@@ -48,8 +55,6 @@ from swarm_consensus.simulation.plan import Plan
 from swarm_consensus.simulation.world import World
 
 TRIES_MAX = 4
-# Reason text of a robot that rejects proposals because its byte budget is exhausted.
-OVERLOADED = 'OVERLOADED'
 # Timeout of the final requests, which must succeed.
 WELL_NS = 5 * SECOND
 # Timeout factor with a byte budget: a returning robot may need a snapshot first.
@@ -398,7 +403,8 @@ class Clients:
         if self._is_agreed(event.subject):
             self._proposed_agreed(operation, event, decision)
             return
-        if done or (decision.status is Status.REFUSED and OTHER_REVISION in decision.reason):
+        differs = match_reason(OTHER_REVISION, decision.reason)
+        if done or (decision.status is Status.REFUSED and differs):
             self._count('written' if done else 'compared')
             found = register_of(decision)
             if operation.request_id:
@@ -419,8 +425,9 @@ class Clients:
     ) -> None:
         found = register_of(decision)
         done = decision.status is Status.DECIDED
+        differs = match_reason(OTHER_AGREED_REVISION, decision.reason)
         # If the reported revision is the expected one, the refusal preceded it, in the same epoch.
-        stood = OTHER_REVISION in decision.reason and decision.revision != event.expected
+        stood = differs and decision.revision != event.expected
         if done or (decision.status is Status.REFUSED and stood):
             self._count('agreed' if done else 'agreed compared')
             self._seen[event.subject] = found
@@ -437,7 +444,7 @@ class Clients:
 
     def _try_later(self, operation: _Operation, decision: Decision) -> bool:
         """Schedule a retry of a final request that was refused as overloaded."""
-        if not self._must or OVERLOADED not in decision.reason:
+        if not self._must or code_of(decision.reason) is not ReasonCode.OVERLOADED:
             return False
         self._put_off += 1
         pause_ns = self._random.randrange(self._plan.think_ns)

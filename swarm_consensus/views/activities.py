@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from enum import Enum
 
+from swarm_consensus.core.base.reasons import NO_WORKER
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.fleet.controls.activity import CHARGING_WORDS
 from swarm_consensus.features.fleet.controls.listing import ActivityCode, RobotSummary
@@ -212,7 +213,7 @@ def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Wor
             for belief in subject.beliefs
         ) or any(each.robot == row.robot and each.rate_hz for each in view.detectors)
         reason = 'no worker, such as nav_worker, reports for this robot'
-        return ActivityKind.IDLE, 'observing' if observes else 'no worker', reason
+        return ActivityKind.IDLE, 'observing' if observes else NO_WORKER, reason
     if view.work.problem or not view.work.robot:
         reason = f'the tasks are not known: {view.work.problem or "no robot has listed them yet"}'
         return ActivityKind.UNKNOWN, 'on duty', reason

@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from itertools import combinations
 from types import MappingProxyType
 
+from swarm_consensus.core.base.reasons import NOT_HEARD
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.views.values import LinkDirection, LinkRow, LinkView
@@ -95,7 +96,7 @@ def link_rows(statuses: Mapping[str, RobotStatus], hears: Hears) -> tuple[LinkRo
             None if link.round_trip_ns is None else link.round_trip_ns / SECOND,
             link.lag,
             # The statistics of a silent link are stale, even if they look good.
-            link.problem or ('' if link.robot in hears[robot] else 'not heard'),
+            link.problem or ('' if link.robot in hears[robot] else NOT_HEARD),
         )
         for robot, status in sorted(statuses.items())
         if status.radio is not None

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 import math
 import re
 
+from swarm_consensus.core.base.reasons import TAKES_NO_TASKS, quoted_reason
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.nodes import silent_node_finding, status_findings
@@ -239,7 +240,7 @@ class RobotReports:
             reports.diagnosed_s = now_s
             reports.diagnosed = DutyRow(
                 task=values['task'],
-                refusal=message.removeprefix('takes no tasks: ') if level == WARN else '',
+                refusal=quoted_reason(TAKES_NO_TASKS, message) if level == WARN else '',
                 overdue=message if level > WARN else '',
                 battery=_fraction(values.get('battery', '')),
                 charging=(values['charging'], message) if 'charging' in values else ('', ''),

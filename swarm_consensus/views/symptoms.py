@@ -6,6 +6,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.base.reasons import (
+    LEAVES_TASKS,
+    OTHER_TASK_SETTINGS,
+    TAKES_NO_TASKS,
+    match_reason,
+    quoted_reason,
+)
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import (
     BELIEFS_UNUSED,
@@ -72,7 +79,7 @@ def _explains(cause: Finding, other: Finding, symptoms: Mapping[str, Sequence[st
     if other.code in _SYMPTOMS_OF_TOPIC.get(cause.code, ()):
         return cause.text.partition(': ')[0] in other.text.replace(':', ' ').split()
     if (cause.code, other.code) == (SETTINGS_DIFFER.code, TASK_PROBLEM.code):
-        return 'tasks_' in cause.text and 'by other settings' in other.text
+        return 'tasks_' in cause.text and bool(match_reason(OTHER_TASK_SETTINGS, other.text))
     if (cause.code, other.code) == (WORKER_PAUSED.code, NODE_PROBLEM.code):
         return _is_same_refusal(other, cause)
     if (cause.code, other.code) == (TRANSFORM_MISSING.code, WORKER_PAUSED.code):
@@ -80,7 +87,9 @@ def _explains(cause: Finding, other: Finding, symptoms: Mapping[str, Sequence[st
     if cause.code == NAV2_INPUT_DEAD.code and other.code in (WORKER_PAUSED.code, NODE_PROBLEM.code):
         return cause.text in other.text
     if (cause.code, other.code) == (WORKER_SUSPECT.code, NODE_PROBLEM.code):
-        return 'takes no tasks: it leaves tasks to others' in other.text
+        return bool(
+            match_reason(LEAVES_TASKS, quoted_reason(TAKES_NO_TASKS, _quoted_message(other)))
+        )
     if cause.code in _QUOTING and other.code in _QUOTING:
         order = list(_QUOTING)
         is_preferred = order.index(cause.code) < order.index(other.code)
@@ -89,9 +98,9 @@ def _explains(cause: Finding, other: Finding, symptoms: Mapping[str, Sequence[st
 
 
 def _quoted_message(finding: Finding) -> str:
-    return finding.identity[1].split(': ', _QUOTING[finding.code])[-1]
+    return finding.identity[1].split(': ', _QUOTING.get(finding.code, 0))[-1]
 
 
 def _is_same_refusal(warning: Finding, pause: Finding) -> bool:
-    _, refuses, reason = warning.identity[1].partition('takes no tasks: ')
-    return bool(refuses) and pause.identity[1].endswith(reason)
+    refusal = match_reason(TAKES_NO_TASKS, _quoted_message(warning))
+    return refusal is not None and pause.identity[1].endswith(refusal['reason'])

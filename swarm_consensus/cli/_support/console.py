@@ -13,6 +13,7 @@ import sys
 import threading
 from typing import Literal, TextIO
 
+from swarm_consensus.core.base.reasons import CANNOT_START
 from swarm_consensus.core.client.cli.printing import unescaped, without_controls
 from swarm_consensus.core.ros.processes.log_file import LogFile
 
@@ -30,7 +31,8 @@ _LOG_STYLES = re.compile(r'^(?:\x1b\[[\d;]*m)+|\x1b\[0?m$')
 _LOG_COLOR = re.compile(r'(?:\x1b\[0m)?\x1b\[(?:[01];)?([39][1-6])m')
 _SEVERITY = re.compile(r'\[(DEBUG|INFO|WARN|ERROR|FATAL)\] ?')
 _CRASH = re.compile(
-    r'Traceback \(most| +\+ Exception Group Traceback|Exception in |Fatal Python|cannot start'
+    r'Traceback \(most| +\+ Exception Group Traceback|Exception in |Fatal Python|'
+    + re.escape(CANNOT_START.format(reason=''))
 )
 # Python writes a traceback in several pieces, so a record waits for further lines.
 _RECORD_WAIT_S = 0.2

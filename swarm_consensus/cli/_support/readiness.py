@@ -20,6 +20,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.cli._support.run_plan import STATE_PREFIX, ReadinessState
+from swarm_consensus.core.base.reasons import CANNOT_START
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.patches.catalog import UnknownPatchError
 from swarm_consensus.core.ros.patches.participant import destroy_last_node
@@ -118,7 +119,7 @@ def main() -> int:
     try:
         watch(**json.loads(Path(sys.argv[1]).read_bytes()))
     except (NoLogFolderError, UnknownPatchError) as error:
-        print(f'cannot start: {error}', file=sys.stderr)
+        print(CANNOT_START.format(reason=error), file=sys.stderr)
         return EXIT_CONFIGURATION
     return 0
 

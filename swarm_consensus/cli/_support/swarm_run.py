@@ -231,9 +231,9 @@ class SwarmRun:
                 late_at = late_at or time.monotonic() + self._ready_timeout
                 if time.monotonic() > late_at or (gone and (in_vain or over)):
                     late_at += self._ready_timeout
-                    if (why := self._why_late(readiness, gone)) != said:
+                    why, level = self._why_late(readiness, gone)
+                    if why != said:
                         said = why
-                        level: Level = 'warn' if why.startswith('no leader yet') else 'error'
                         self._console.say(why, level)
                 if in_vain:
                     self._supervisor.stop([READINESS])
@@ -243,25 +243,24 @@ class SwarmRun:
             self._sleep()
         return None
 
-    def _why_late(self, readiness: ReadinessState, gone: Sequence[str]) -> str:
-        """Describe which nodes are not ready, and why."""
+    def _why_late(self, readiness: ReadinessState, gone: Sequence[str]) -> tuple[str, Level]:
+        """Describe which nodes are not ready and why, with the level of that message."""
         heard = f'{len(readiness.heard)} of {len(readiness.heard + readiness.silent)} robots heard'
         if gone:
             have = 'has' if len(gone) == 1 else 'have'
-            return f'not ready: {", ".join(gone)} {have} ended, for the reason above'
+            return f'not ready: {", ".join(gone)} {have} ended, for the reason above', 'error'
         if readiness.silent:
-            return f'not all ready: {heard}, silent: {", ".join(readiness.silent)}'
+            return f'not all ready: {heard}, silent: {", ".join(readiness.silent)}', 'error'
         if readiness.astray:
             astray = ', '.join(readiness.astray)
-            return (
-                f'not all ready: the others have a leader, but not {astray}, for the reason above'
-            )
+            why = f'the others have a leader, but not {astray}, for the reason above'
+            return f'not all ready: {why}', 'error'
         if readiness.loading and readiness.leader:
-            return f'not all ready: no model loaded yet at {", ".join(readiness.loading)}'
+            return f'not all ready: no model loaded yet at {", ".join(readiness.loading)}', 'error'
         where = 'do the others run on other machines?'
         if self._plan.radio:
             where = 'are some robots unreachable?'
-        return f'no leader yet: {heard}, {where}'
+        return f'no leader yet: {heard}, {where}', 'warn'
 
     def _end(self) -> None:
         """Stop all processes; a second signal kills them."""

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any, Generic, TypeVar
 
-from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
+from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION, RETRY_REJECTED, match_reason
 from swarm_consensus.core.decide.values.types import Level, Status
 
 T = TypeVar('T')
@@ -53,7 +53,7 @@ class Attempts(Generic[T]):
         self._open = 0
         self._lost = False
         self._settled = False
-        self._rejection = ''
+        self._rejection: dict[str, str] = {}
 
     @property
     def is_in_doubt(self) -> bool:
@@ -104,14 +104,16 @@ class Attempts(Generic[T]):
         if invalid():
             self._settled = True
             return result
-        self._rejection = f'a retry was answered with {status.name}: {answer.reason}'
+        self._rejection = {'status': status.name, 'reason': answer.reason}
         if self._open:
             return None
-        return self._unknown(f'an earlier attempt may have been accepted; {self._rejection}')
+        return self.timeout_result('an earlier attempt may have been accepted')
 
     def timeout_result(self, why: str) -> T:
         """Return the result of a call whose deadline has passed, given why it has no response."""
-        return self._unknown(f'{why}; {self._rejection}' if self._rejection else why)
+        if self._rejection:
+            why = RETRY_REJECTED.format(why=why, **self._rejection)
+        return self._unknown(why)
 
 
 class UnknownIds(dict[str, None]):
@@ -132,7 +134,7 @@ _REJECTIONS = (Status.REFUSED, Status.NO_QUORUM, Status.UNDECIDED)
 def _is_outcome(answer: Any) -> bool:
     """Return whether the log has stored this refusal, which then holds for every attempt."""
     if getattr(answer, 'level', None) is Level.COMMITTED:
-        return OTHER_REVISION in answer.reason
+        return bool(match_reason(OTHER_REVISION, answer.reason))
     return getattr(answer, 'result', None) is not None and not _is_expired(answer)
 
 

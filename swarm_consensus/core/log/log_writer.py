@@ -8,7 +8,6 @@ from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import Storage
 
-DISK_FULL = 'the disk of this robot is full'
 _RECORDS_LOST = (Record(RECORDS_LOST_KEY, b''),)
 
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import Any, Protocol
 
+from swarm_consensus.core.base.reasons import TOO_MANY_WAIT
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.raft import Raft
@@ -30,7 +31,6 @@ WAITING_MAX = 4096
 
 ID_USED = 'the request id was used for another kind of request; give each request its own'
 TIMEOUT_NEEDED = 'the timeout must be greater than 0 s'
-TOO_MANY_WAIT = 'too many requests are pending on this robot; try again later'
 
 # Called once with the outcome of an internal command; None if it failed or the outcome is unknown.
 Ended = Callable[[Outcome | None], None]

@@ -8,11 +8,12 @@ from dataclasses import dataclass, fields, replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.reasons import DISK_FULL
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
 from swarm_consensus.core.decide.coordinator import DecisionCoordinator
 from swarm_consensus.core.decide.policy.tuning import PoliciesInForce
 from swarm_consensus.core.log.lease_clock import LeaseClock
-from swarm_consensus.core.log.log_writer import DISK_FULL, LogWriter
+from swarm_consensus.core.log.log_writer import LogWriter
 from swarm_consensus.core.log.proposals import Proposals
 from swarm_consensus.core.log.raft.entry import LOG_ID_MAX, UNNAMED_LOG_ID, Restored
 from swarm_consensus.core.log.raft.raft import Raft

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from swarm_consensus.core.base.reasons import GUEST
 from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.messages import MESSAGE_TYPES, VoteRequest
 from swarm_consensus.core.log.raft.raft import Raft
@@ -72,11 +73,8 @@ class LogMembers:
         if self._is_named or not self.is_guest:
             return self.halt_reason
         config = self._config
-        return (
-            f"this robot is a guest of swarm '{config.swarm}' and takes part at the level fused "
-            'only; use another robot, or add this one to the log: '
-            f'{members_command(config, config.robots[0], add=(config.robot,))}'
-        )
+        command = members_command(config, config.robots[0], add=(config.robot,))
+        return GUEST.format(swarm=config.swarm, command=command)
 
     def admit_message(self, sender: str, message: object, *, log_guests: bool) -> bool:
         """

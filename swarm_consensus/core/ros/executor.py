@@ -28,6 +28,7 @@ from rclpy.signals import SignalHandlerOptions
 from swarm_consensus.core.base.descriptors import open_descriptors
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
+from swarm_consensus.core.base.reasons import CANNOT_START
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
 from swarm_consensus.core.ros.host_addresses import cyclone_with_loopback
@@ -250,7 +251,7 @@ def _run_node(
     except (*PERMANENT_START_ERRORS, rclpy_implementation.RCLError) as error:
         if spinning:
             raise
-        print(f'cannot start: {error}', file=sys.stderr, flush=True)
+        print(CANNOT_START.format(reason=error), file=sys.stderr, flush=True)
         if node is not None:
             return node.exit_code or 1, False
         is_permanent = not isinstance(error, rclpy_implementation.RCLError)

@@ -5,14 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.reasons import EXPIRED, TOO_MANY_WAIT
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.core.log.proposals import (
-    TIMEOUT_NEEDED,
-    TOO_MANY_WAIT,
-    WAITING_MAX,
-    OperationKind,
-)
+from swarm_consensus.core.log.proposals import TIMEOUT_NEEDED, WAITING_MAX, OperationKind
 from swarm_consensus.core.log.state.commands import TransactionCommand, keyvalue_command
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature

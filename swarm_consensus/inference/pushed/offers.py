@@ -44,7 +44,8 @@ FILE_SETTINGS = (
 # The `verdict` of a node that has not tried the candidate yet, for this reason.
 BUILDING_ENGINE = 'building a TensorRT engine'
 # The leader reads this from the verdicts of other robots, so it is part of docs/wire.md.
-_AGREEMENT = re.compile(r'same labels, agrees on ([0-9]+) of ([0-9]+) live images')
+_SAME_LABELS = 'same labels, '
+_AGREEMENT = 'agrees on {} of {} live images'
 
 
 @value
@@ -107,12 +108,12 @@ def describe_agreement(same: int, images: int, *, has_same_labels: bool) -> str:
     """Return the part of a verdict that compares the answers of two files."""
     if not images:
         return 'no live images'
-    return f'{"same labels, " if has_same_labels else ""}agrees on {same} of {images} live images'
+    return (_SAME_LABELS if has_same_labels else '') + _AGREEMENT.format(same, images)
 
 
 def read_agreement(verdict: str) -> tuple[int, int]:
     """Return `same` and `images` of a verdict on a file with the same labels, or else zeros."""
-    found = _AGREEMENT.search(verdict)
+    found = re.search(_SAME_LABELS + _AGREEMENT.format('([0-9]+)', '([0-9]+)'), verdict)
     return (int(found[1]), int(found[2])) if found else (0, 0)
 
 

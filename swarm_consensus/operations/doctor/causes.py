@@ -7,6 +7,7 @@ from dataclasses import replace
 import re
 from typing import NamedTuple
 
+from swarm_consensus.core.base.reasons import LINK_SILENT, match_reason
 from swarm_consensus.core.health.finding import Finding, Severity, merge_findings
 from swarm_consensus.core.health.finding_kinds import (
     BUDGET_EXCEEDED,
@@ -176,7 +177,7 @@ def _with_results_of_separation(findings: Sequence[Finding], view: SwarmView) ->
 
 def _restates_absence(finding: Finding, absent: Collection[str]) -> bool:
     if finding.code == LINK_PROBLEM.code:
-        return bool(absent) and finding.text.startswith('no robot is heard')
+        return bool(absent and match_reason(LINK_SILENT, finding.text))
     return finding.code == NO_PROGRESS.code and set(finding.robots) <= set(absent)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.reasons import OWN_KEY_REVOKED
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import (
     FENCED,
@@ -50,7 +51,7 @@ def separated_robots(view: SwarmView) -> set[str]:
 
 def _separates(finding: Finding, view: SwarmView) -> bool:
     if finding.code == KEY_PROBLEM.code:
-        return finding.text.endswith('the other robots ignore it')
+        return finding.text == OWN_KEY_REVOKED
     if finding.code == MEMBERS_DIFFER.code:
         # A working leader reports a file that differs from the log too.
         return any(row.robot in finding.robots and not row.has_quorum for row in view.robots)

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
-import re
 
+from swarm_consensus.core.base.reasons import ReasonCode, code_of
 from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import RELEASE_DIFFERS
@@ -16,8 +16,6 @@ from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.operations.finding_kinds import KEY_REFUSED, ROBOT_ABSENT, ROBOT_UNLISTED
 from swarm_consensus.views.values import SwarmView
 
-# Robots give their reason only as text.
-_ABOUT_KEYS = re.compile(r'\bkeys?\b')
 _KEY_FIX = (
     'compare `members` and the keys of both machines; an operator admits a new key with '
     '--admit: see `swarm keys --help` (docs/keys.md)'
@@ -43,7 +41,7 @@ def examine_station(
     findings = [
         KEY_REFUSED.finding(reason, _KEY_FIX, Severity.ERROR, robots)
         for reason, robots in _reasons(station, absent).items()
-        if _ABOUT_KEYS.search(reason)
+        if code_of(reason) is ReasonCode.FORBIDDEN
     ]
     findings += [
         RELEASE_DIFFERS.finding(reason.partition('; ')[0], UPDATE_FIX, Severity.ERROR, robots)

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import time
 from typing import Any
 
+from swarm_consensus.core.base.reasons import UNKNOWN_STREAM, match_reason
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.event_log.protocol.records import Reason
@@ -31,7 +32,6 @@ WRITE_DELAY_S = 3.0
 # Number of records that `around` reads beyond that.
 FOLLOWING = 10
 ANSWER_S = 3.0
-_NO_STREAM = 'this robot has no stream'
 
 # Reads a page: `read(robot, stream, **arguments)`, with the arguments of the client's `log.read`.
 ReadPage = Callable[..., Awaitable[Any]]
@@ -117,7 +117,7 @@ class EventLogReader:
         if stream not in PUBLIC_STREAMS:
             raise EventLogError(f"the stream '{stream}' is not public")
         page = await self._read(robot, stream, timeout=ANSWER_S, **arguments)
-        if page.reason.startswith(_NO_STREAM):
+        if match_reason(UNKNOWN_STREAM, page.reason):
             # The robot's own words list all of its streams, including the private ones.
             raise StreamRefusedError('the robot does not keep this stream (`event_streams: false`)')
         if page.status is Status.REFUSED:

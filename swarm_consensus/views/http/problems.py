@@ -10,7 +10,7 @@ from aiohttp import web
 import msgspec
 from msgspec import Struct
 
-from swarm_consensus.core.base.reasons import EXPIRED, INACTIVE, OTHER_REVISION
+from swarm_consensus.core.base.reasons import RETRY_REJECTED, ReasonCode, code_of, quoted_reason
 from swarm_consensus.core.decide.values.types import Status
 
 PROBLEM_TYPE = 'application/problem+json'
@@ -87,28 +87,12 @@ _RESULTS = {
     'FULL': ProblemCode.SWARM_FULL,
     'SESSION_EXPIRED': ProblemCode.OUTCOME_UNKNOWN,
 }
-# The services give the cause of any other refusal only as a text.
-_REASONS = {
-    ProblemCode.OUTCOME_UNKNOWN: (EXPIRED,),
-    ProblemCode.FORBIDDEN: ('lacks the right', 'was revoked', 'is not admitted'),
-    ProblemCode.WRONG_STATE: (
-        OTHER_REVISION,
-        'duplicate location',
-        '" is used by',
-        'confirm when it has returned',
-    ),
-    ProblemCode.UNAVAILABLE: (
-        INACTIVE,
-        'try again',
-        'the disk of this robot is full',
-        'this robot is a guest',
-        'have the same namespace',
-        # The limits of a station.
-        'a station may',
-        'to reach the robot',
-        'are still waiting',
-        'bytes of calls wait',
-    ),
+_REASONS: dict[ReasonCode | None, ProblemCode] = {
+    ReasonCode.OUTCOME_UNKNOWN: ProblemCode.OUTCOME_UNKNOWN,
+    ReasonCode.FORBIDDEN: ProblemCode.FORBIDDEN,
+    ReasonCode.WRONG_STATE: ProblemCode.WRONG_STATE,
+    ReasonCode.UNAVAILABLE: ProblemCode.UNAVAILABLE,
+    ReasonCode.OVERLOADED: ProblemCode.UNAVAILABLE,
 }
 
 
@@ -122,9 +106,10 @@ def problem_of(answer: Any, *, changes: bool, has_quorum: bool) -> ProblemError 
     if answer.status.answered:
         return None
     result = getattr(answer, 'result', None)
-    stated = next(
-        (c for c, texts in _REASONS.items() if any(x in answer.reason for x in texts)), None
-    )
+    reason = answer.reason
+    if answer.status is Status.UNKNOWN:
+        reason = quoted_reason(RETRY_REJECTED, reason)
+    stated = _REASONS.get(code_of(reason))
     if answer.status is Status.NO_QUORUM:
         code = ProblemCode.NO_QUORUM
     elif answer.status is Status.UNKNOWN and changes:

@@ -8,7 +8,7 @@ import math
 import time
 
 from swarm_consensus.client import Status, SwarmClient, SwarmClientError
-from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.base.reasons import INACTIVE, LACKS_RIGHT, match_reason
 from swarm_consensus.features.admin.stations.status_values import LACKED_RIGHTS
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
 
@@ -70,7 +70,7 @@ class RouteFollower:
         if found.status is Status.REFUSED:
             # A missing right must not look like a floor without closed areas.
             hidden = RightOfWayView(problem=found.reason), asked_s
-            self._last = hidden if 'read_routes' in found.reason else None
+            self._last = hidden if match_reason(LACKS_RIGHT, found.reason) else None
             pause_s = REFUSED_S
         else:
             self._last = view_of_listing(found, robot), asked_s

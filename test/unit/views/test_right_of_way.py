@@ -9,6 +9,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import RobotNotFoundError, Status
+from swarm_consensus.core.base.reasons import LACKS_RIGHT
 from swarm_consensus.features.admin.stations.status_values import LACKED_RIGHTS
 from swarm_consensus.features.fleet.routes.client import FloorOutcome, RouteList
 from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteState
@@ -63,7 +64,8 @@ def test_listing_ages_without_answers_and_names_a_missing_quorum_or_right():
     assert old == replace(LISTING, problem='the last listing is 7 s old')
     assert read(replace(good, status=Status.NO_QUORUM)).problem == 'r1 has no quorum'
     assert read(RouteList(Status.REFUSED, 'right of way is off')) is None
-    assert read(RouteList(Status.REFUSED, 'lacks `read_routes`'), REFUSED_S).warnings
+    denied = LACKS_RIGHT.format(name='laptop', role='viewer', right='`read_routes`')
+    assert read(RouteList(Status.REFUSED, denied), REFUSED_S).warnings
     follower.on_station({LACKED_RIGHTS: 'propose clear_robot'})
     assert read(good, REFUSED_S) == replace(LISTING, denied=('clear_robot',))
     now[0] += 1.0

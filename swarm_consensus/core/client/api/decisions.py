@@ -9,6 +9,7 @@ from rclpy.task import Future
 
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.reasons import TEXT_TOO_LONG, match_reason
 from swarm_consensus.core.client.api.measurements import MEASUREMENTS_DEPTH, measurement_message
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
@@ -59,13 +60,12 @@ class _ProposalFailover:
         def learn(answer: Future) -> None:
             decision = answer.result().decision if answer.done() else None
             # Other refusals, such as that of an inactive node, do not know the subject's level.
-            if not self._level and decision is not None and str(length) in decision.reason:
+            if not self._level and decision and match_reason(TEXT_TOO_LONG, decision.reason):
                 self._level = decision.level
                 resend()
 
         # Robots refuse an id of this length, and the refusal names the level.
-        length = TEXT_CHARACTERS_MAX + 1
-        probe = Propose.Request(subject=self._subject, request_id='?' * length)
+        probe = Propose.Request(subject=self._subject, request_id='?' * (TEXT_CHARACTERS_MAX + 1))
         for client in () if self._level else self._connection.service_clients(Propose, 'propose'):
             if client.service_is_ready():
                 client.call_async(probe).add_done_callback(learn)

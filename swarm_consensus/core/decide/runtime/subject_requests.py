@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.reasons import DISK_FULL, TEXT_TOO_LONG, TOO_MANY_WAIT
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.beliefs.belief_flow import BeliefFlow
 from swarm_consensus.core.decide.beliefs.belief_problems import own_belief_problem
@@ -44,7 +45,6 @@ from swarm_consensus.core.decide.values.types import (
     no_answer,
 )
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.log.log_writer import DISK_FULL
 from swarm_consensus.core.log.state.replicated import Event
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.loop.interface.core import Core
@@ -281,11 +281,8 @@ class SubjectRequests(Feature):
         if not request.subject:
             return 'the subject is empty'
         for what in ('subject', 'choice', 'request_id'):
-            if len(getattr(request, what)) > TEXT_CHARACTERS_MAX:
-                return (
-                    f'the {what} has {len(getattr(request, what))} characters, at most '
-                    f'{TEXT_CHARACTERS_MAX} are allowed'
-                )
+            if (length := len(getattr(request, what))) > TEXT_CHARACTERS_MAX:
+                return TEXT_TOO_LONG.format(what=what, length=length, most=TEXT_CHARACTERS_MAX)
         if len(request.value) > self._config.value_bytes_max:
             return (
                 f'the value has {len(request.value)} bytes, value_bytes_max allows '
@@ -489,7 +486,7 @@ class SubjectRequests(Feature):
             self._requests.pending_count + self._proposals.pending_user_commands(self._decisions)
             >= REQUESTS_MAX
         ):
-            return 'too many requests are pending on this robot; try again later'
+            return TOO_MANY_WAIT
         return ''
 
     def _to_ticks(self, duration_ns: int) -> int:

@@ -197,9 +197,8 @@ class Ledger:
         current = self._by_subject.get(command.subject)
         revision = 0 if current is None else current.revision
         if command.expected_revision not in (ANY_REVISION, revision):
-            reason = (
-                f"'{command.subject}' {OTHER_REVISION} {revision}, "
-                f'the proposal expected {command.expected_revision}'
+            reason = OTHER_REVISION.format(
+                subject=command.subject, revision=revision, expected=command.expected_revision
             )
             return self.refusal_response(command, reason), False
         if self.is_limited and (reason := self.capacity_problem(command)):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.reasons import NOT_LEADER, TOO_MANY_PROPOSALS, TRANSFERRING
 from swarm_consensus.core.base.reasons import TOO_LARGE
 from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
@@ -16,10 +17,10 @@ from swarm_consensus.core.decide.beliefs.messages import DecisionMade
 _COMMITTED = ProposalOutcome.COMMITTED
 
 REFUSALS = {
-    Refusal.OVERLOADED: 'OVERLOADED: too many proposals are under way; try again later',
+    Refusal.OVERLOADED: TOO_MANY_PROPOSALS,
     Refusal.TOO_LARGE: TOO_LARGE,
-    Refusal.TRANSFERRING: 'leadership is being handed over; try again',
-    Refusal.NOT_LEADER: 'the robot that was asked does not lead; try again',
+    Refusal.TRANSFERRING: TRANSFERRING,
+    Refusal.NOT_LEADER: NOT_LEADER,
     Refusal.NO_QUORUM: 'no leader with a quorum was found in time',
     Refusal.TIMEOUT: 'no answer from the leader in time',
 }

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from swarm_consensus.core.base.reasons import MEASURING_STATE
 from swarm_consensus.core.decide.values.ledger import FULL_FIX
 from swarm_consensus.core.decide.values.types import Command
 from swarm_consensus.core.health.finding import Finding, Severity
@@ -83,7 +84,7 @@ class StateLimits(Feature):
             return ''
         if self._is_full():
             return f'the replicated state is full ({self._usage_text()}): {_FIX}'
-        return 'OVERLOADED: the replicated state may be full, and is being measured; try again'
+        return MEASURING_STATE
 
     def _usage_text(self) -> str:
         return f'last measured at {self._state_bytes >> 20} of {STATE_BYTES_MAX >> 20} MiB'

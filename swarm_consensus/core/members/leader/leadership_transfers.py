@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from swarm_consensus.core.base.reasons import TOO_MANY_WAIT
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.effects import TransferEnd, TransferResult
 from swarm_consensus.core.loop.interface.core import Core
@@ -98,7 +99,7 @@ class LeadershipTransfers(Feature):
         if request.timeout_ns <= 0:
             reason = 'the timeout must be greater than 0 s'
         elif len(self._pending) >= WISHES_MAX:
-            reason = 'too many requests are pending on this robot; try again later'
+            reason = TOO_MANY_WAIT
         if reason:
             outputs.append(TransferResponse(request.key, Status.REFUSED, reason, self._raft.leader))
             return

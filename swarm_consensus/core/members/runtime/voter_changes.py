@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from swarm_consensus.core.base.reasons import TOO_MANY_WAIT
 from swarm_consensus.core.base.records import FIRST_BOOT_KEY, Record
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.effects import ChangeEnd, ChangeResult, Persist
@@ -93,7 +94,7 @@ class VoterChanges(Feature):
         if request.timeout_ns <= 0:
             return 'the timeout must be greater than 0 s'
         if len(self._waiting) >= CHANGES_MAX:
-            return 'too many requests are pending on this robot; try again later'
+            return TOO_MANY_WAIT
         named = request.voters + request.learners
         twice = [robot for robot in named if named.count(robot) > 1]
         if twice:

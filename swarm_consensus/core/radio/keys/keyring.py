@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from types import MappingProxyType
 
+from swarm_consensus.core.base.reasons import KEY_NOT_ADMITTED, KEY_REVOKED, LACKS_RIGHT
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.radio.keys.rights import (
     BUILT_IN_ROLES,
@@ -92,12 +93,11 @@ class Keyring:
         """
         role = self.role(name)
         if not role:
-            state = 'was revoked' if self.is_revoked(name) else 'is not admitted to the swarm'
-            return f'the key of "{name}" {state}'
+            return (KEY_REVOKED if self.is_revoked(name) else KEY_NOT_ADMITTED).format(name=name)
         if right in ('', STOP_ROBOTS) or covers(self.roles.get(role, ()), right, scope):
             return ''
         missing = format_right(right, scope)
         rules = (each for each in self.roles.get(role, ()) if each.startswith(f'{right}:'))
         hint = next((f'; its right {each}' for each in map(misspelling, rules) if each), '')
         undefined = '' if role in self.roles else ", which this robot's swarm.yaml does not define,"
-        return f'"{name}" has the role {role}{undefined} and lacks the right `{missing}`{hint}'
+        return LACKS_RIGHT.format(name=name, role=role + undefined, right=f'`{missing}`{hint}')

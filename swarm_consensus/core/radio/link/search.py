@@ -14,6 +14,7 @@ from importlib.util import find_spec
 import threading
 import time
 
+from swarm_consensus.core.base.reasons import LINK_SILENT
 from swarm_consensus.core.loop.values.events import FrameArrived
 from swarm_consensus.core.radio.link.port import FrameLink, open_carrier
 from swarm_consensus.core.radio.link.settings import LinkSettings
@@ -122,10 +123,7 @@ class LinkSearch:
                 for link in sorted(set(found.values()))
             )
         if overdue and len(heard) == 1:
-            return (
-                f'no robot is heard on {own} with {describe_reach(settings.network)}: they are '
-                'off or out of range, or `network` differs in their swarm.yaml',
-            )
+            return (LINK_SILENT.format(link=own, reach=describe_reach(settings.network)),)
         return ()
 
     def _start_search(self, robots: set[str], now_s: float) -> None:

@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.reasons import OVER_BUDGET
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.log.raft.effects import Send
@@ -477,10 +478,7 @@ class Sender:
         budget = f'bytes_per_second {config.bytes_per_second}'
         if config.rate_per_peer != config.bytes_per_second:
             budget = f'radio_bytes_per_second {config.radio_bytes_per_second}'
-        return (
-            f'OVERLOADED: {waiting} bytes wait for the budget of this robot '
-            f'({budget}); try again later'
-        )
+        return OVER_BUDGET.format(size=waiting, budget=budget)
 
     def traffic(self) -> tuple[ClassTraffic, ...]:
         """Return the message counters of each traffic class, in class order."""

@@ -25,6 +25,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile
 from rclpy.subscription import Subscription
 from rclpy.timer import Timer
 
+from swarm_consensus.core.base.reasons import SAME_NAMESPACE
 from swarm_consensus.core.decide.values.types import Level, Status, no_answer
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.patches.parking import YieldingFuture
@@ -164,13 +165,13 @@ class NameConflicts:
         if other == self._own_identity or self.conflict or self._subscription is None:
             return
         swarm, robot = self._own_identity
-        its_swarm, its_robot = other
-        self.conflict = (
-            f"robot '{robot}' of swarm '{swarm}' and robot '{its_robot}' of swarm '{its_swarm}' "
-            f'have the same namespace {self._node.get_namespace()} on one network: requests to one '
-            'reach both, so both refuse them. Give each swarm a DDS domain of its own (this one: '
-            f'`network: {{domain_id: {domain_for(swarm)}}}` in swarm.yaml), or its robots other '
-            'names'
+        self.conflict = SAME_NAMESPACE.format(
+            robot=robot,
+            swarm=swarm,
+            other=status.robot,
+            other_swarm=status.swarm,
+            namespace=self._node.get_namespace(),
+            domain=domain_for(swarm),
         )
         self._node.get_logger().error(self.conflict)
         self._resume_traffic()

@@ -21,6 +21,7 @@ import traceback
 
 import msgspec
 
+from swarm_consensus.core.base.reasons import CANNOT_START
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.executor import PERMANENT_START_ERRORS, run, spin, spin_until_left
@@ -131,7 +132,7 @@ class NodeThread:
                 if node.autostart and not self._stopping.is_set():
                     node.start()
             except PERMANENT_START_ERRORS as error:
-                reason = f'cannot start: {error}'
+                reason = CANNOT_START.format(reason=error)
                 self._report(reason)
                 return EXIT_CONFIGURATION if node is None else node.exit_code or 1, reason
             self._set_stop_callback(partial(executor.create_task, ended.set))

@@ -18,6 +18,7 @@ import sys
 import threading
 import time
 
+from swarm_consensus.core.base.reasons import CANNOT_START, match_reason
 from swarm_consensus.core.ros.processes.child_process import ChildProcess, ProcessCommand
 from swarm_consensus.core.ros.processes.fork_server import ForkServer, server_for
 from swarm_consensus.core.ros.processes.hang_watch import STACKS_S, HangWatch
@@ -518,5 +519,5 @@ def _describe_exit(code: int) -> str:
 def _failure_reason(lines: Iterable[str]) -> str:
     """Return the final output of a node, which explains why it could not start."""
     words = [line for line in lines if line.strip()]
-    begin = [number for number, line in enumerate(words) if line.startswith('cannot start')]
+    begin = [number for number, line in enumerate(words) if match_reason(CANNOT_START, line)]
     return ' '.join(line.strip() for line in words[begin[-1] if begin else -1 :])

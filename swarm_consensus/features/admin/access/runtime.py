@@ -13,6 +13,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
+from swarm_consensus.core.base.reasons import OWN_KEY_REVOKED
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.quorum import majority
@@ -299,7 +300,7 @@ class AccessFeature(Feature):
         if self._stored < history.count:
             found.append('the disk is full, so a change of keys is not stored yet')
         if keys and history.keyring.revoked and keys.public_key in history.keyring.revoked:
-            found.append('the key of this robot was revoked; the other robots ignore it')
+            found.append(OWN_KEY_REVOKED)
         return tuple(found)
 
     def _alive(self, now_ns: int) -> dict[str, int]:

@@ -25,6 +25,7 @@ from typing import TypeVar
 import numpy as np
 
 from swarm_consensus.core.base.confidence import format_confidence
+from swarm_consensus.core.base.reasons import OTHER_AGREED_REVISION
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.fusion.arithmetic import normalise
 from swarm_consensus.core.decide.fusion.contradiction import BestLabel, unless_rejected
@@ -167,9 +168,8 @@ def _proposal_problem(policy: Policy, ballot: Ballot, before: EpochOutcome) -> s
     if not ballot.has_proposal:
         return 'the proposal is empty' if ballot.request_id else ''
     if ballot.expected_revision not in (ANY_REVISION, before.revision):
-        return (
-            f'the subject stands at revision {before.revision}, the proposal expected '
-            f'{ballot.expected_revision}'
+        return OTHER_AGREED_REVISION.format(
+            revision=before.revision, expected=ballot.expected_revision
         )
     if policy.numbers:
         return 'a subject of numbers takes no proposals'

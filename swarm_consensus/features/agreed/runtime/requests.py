@@ -12,7 +12,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import replace
 
-from swarm_consensus.core.base.reasons import EXPIRED, MAY_BE_DECIDED
+from swarm_consensus.core.base.reasons import EXPIRED, TOO_MANY_WAIT
 from swarm_consensus.core.decide.beliefs.messages import (
     DecisionReadRequest,
     DecisionReadResponse,
@@ -38,7 +38,6 @@ from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Propo
 WAITING_MAX = 4096
 # Maximum number of responses cached for retries; a later retry is refused as expired.
 ANSWERS_MAX = 1024
-TOO_MANY = 'too many requests are pending on this robot; try again later'
 _MISSED = no_answer(
     '',
     Level.AGREED,
@@ -82,12 +81,12 @@ class AgreedRequests:
         if request.request_id and self._answer_if_duplicate(request, outputs):
             return
         repeated = request.request_id in self._in_flight
-        reason = TOO_MANY if self._waiting >= WAITING_MAX else ''
+        reason = TOO_MANY_WAIT if self._waiting >= WAITING_MAX else ''
         if not reason and not repeated:
             reason = _proposal_problem(request)
         agreed = None if reason else subject_of()
         if agreed is None:
-            _refuse(request, reason or TOO_MANY, outputs)
+            _refuse(request, reason or TOO_MANY_WAIT, outputs)
             return
         request_id = request.request_id
         if not repeated:
@@ -257,7 +256,7 @@ class AgreedRequests:
                 DecisionReadResponse(
                     key=request.key,
                     status=Status.REFUSED,
-                    reason=TOO_MANY,
+                    reason=TOO_MANY_WAIT,
                     applied_index=0,
                     applied_digest='',
                     decisions=(),
@@ -371,7 +370,7 @@ def _timeout_response(proposal: Proposal, lacking: str) -> Decision:
     if proposal.epoch:
         # The ballot was already sent, so it takes effect once a quorum is reachable again.
         why = lacking or 'the deadline passed before the outcome was known'
-        return no_answer('', Level.AGREED, Status.UNKNOWN, f'{why}; {MAY_BE_DECIDED}')
+        return no_answer('', Level.AGREED, Status.UNKNOWN, f'{why}; it may yet be decided')
     if lacking:
         return no_answer('', Level.AGREED, Status.NO_QUORUM, lacking)
     reason = proposal.reason or 'the deadline passed while the proposal was still queued'

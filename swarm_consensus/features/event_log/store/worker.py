@@ -17,6 +17,7 @@ import threading
 import time
 from typing import Any
 
+from swarm_consensus.core.base.reasons import UNKNOWN_STREAM
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.storage.turns import Turns, drain_queue, start_thread
 from swarm_consensus.features.event_log.protocol.messages import Letter
@@ -310,8 +311,7 @@ class StreamWorker:
         self._thread.join()
 
     def _unknown(self, stream: str) -> str:
-        known = ', '.join(self.settings) or 'none'
-        return f"this robot has no stream '{stream}'; there are: {known}"
+        return UNKNOWN_STREAM.format(stream=stream, known=', '.join(self.settings) or 'none')
 
     def _complain(self, stream: str, reason: str) -> None:
         """Log a warning unless it repeats the stream's last one."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from swarm_consensus.core.base.reasons import DUPLICATE_LOCATION, LOCATION_IN_USE
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.fleet.controls.messages import ControlRequest
 from swarm_consensus.features.fleet.schedules.protocol.table import ScheduleTable
@@ -55,15 +56,14 @@ def _location_refusal(core: Core, change: SetLocation, request: ControlRequest) 
     except ValueError as error:
         return '' if request.is_new else str(error)
     if request.is_new:
-        return f'duplicate location "{name}"'
+        return DUPLICATE_LOCATION.format(name=name)
     if present.charger or present.parking:
         return f'"{name}" is a charger or a parking spot; change it in swarm.yaml'
     users = [] if request.force else list(_users(with_tasks(core.state), change))
     if not users:
         return ''
     more = f' and {len(users) - USERS_NAMED} more' if len(users) > USERS_NAMED else ''
-    named = ', '.join(users[:USERS_NAMED]) + more
-    return f'"{name}" is used by {named}; if you force this, they keep their coordinates'
+    return LOCATION_IN_USE.format(name=name, users=', '.join(users[:USERS_NAMED]) + more)
 
 
 def _users(state: StateWithTasks, change: SetLocation) -> Iterator[str]:

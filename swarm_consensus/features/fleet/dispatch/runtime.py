@@ -8,15 +8,10 @@ import re
 import msgspec
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.reasons import EXPIRED, TOO_MANY_WAIT
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.core.log.proposals import (
-    TIMEOUT_NEEDED,
-    TOO_MANY_WAIT,
-    WAITING_MAX,
-    OperationKind,
-)
+from swarm_consensus.core.log.proposals import TIMEOUT_NEEDED, WAITING_MAX, OperationKind
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature
 from swarm_consensus.core.loop.values.events import Output

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from contextvars import copy_context
 from typing import TypeVar
 
+from swarm_consensus.core.base.reasons import LOOKUP_FAILED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
@@ -108,9 +109,8 @@ def with_locations(
     async def send_after_lookup() -> T:
         found = await lookup
         if not found.status.answered:
-            return failed(
-                found.status, f'cannot look up "{names[0][:NAME_SHOWN_MAX]}": {found.reason}'
-            )
+            reason = LOOKUP_FAILED.format(name=names[0][:NAME_SHOWN_MAX], reason=found.reason)
+            return failed(found.status, reason)
         try:
             for name in names:
                 find_location(found.locations, name)

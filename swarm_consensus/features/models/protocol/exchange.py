@@ -17,6 +17,7 @@ from collections.abc import Callable, Sequence
 
 from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.problems import ParametersError
+from swarm_consensus.core.base.reasons import TOO_FEW_CONTRIBUTIONS
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.contributions import (
     ContributionManifest,
@@ -243,11 +244,8 @@ class Exchange:
         complete = self.complete
         needed = max(contributions_min, self._config.rule.contributions_min)
         if len(complete) < needed:
-            return (
-                f'{len(complete)} contributions to the current parameters are here '
-                f'({", ".join(each.robot for each in complete) or "of nobody"}), and {needed} are '
-                'needed'
-            )
+            robots = ', '.join(each.robot for each in complete) or 'of nobody'
+            return TOO_FEW_CONTRIBUTIONS.format(count=len(complete), robots=robots, needed=needed)
         self._trying = True
         self._effects.append(Make(self._result, complete, self._config.rule, None))
         return ''

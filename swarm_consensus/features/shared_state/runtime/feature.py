@@ -16,7 +16,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable
 
-from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.reasons import DISK_FULL, EXPIRED, TOO_MANY_WAIT
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.status import Role
@@ -226,9 +226,9 @@ class SharedFeature(Feature):
         elif self._requests.has_expired(request.request_id):
             reason = EXPIRED
         elif self._held is not None:
-            reason = 'the disk of this robot is full'
+            reason = DISK_FULL
         elif len(self._early) + len(self._waiting) >= WAITING_MAX:
-            reason = 'too many requests are pending on this robot; try again later'
+            reason = TOO_MANY_WAIT
         if reason:
             outputs.append(SharedResponse(request.key, Status.REFUSED, reason))
         elif self._early or not self.replica.ready:
@@ -272,7 +272,7 @@ class SharedFeature(Feature):
         late = [key for key, (deadline_ns, _) in self._waiting.items() if deadline_ns <= now_ns]
         for key in late:
             del self._waiting[key]
-            reason = 'the disk of this robot is full; it may yet be done'
+            reason = f'{DISK_FULL}; it may yet be done'
             outputs.append(SharedResponse(key, Status.UNKNOWN, reason))
 
     def _milliseconds(self, now_ns: int) -> int:

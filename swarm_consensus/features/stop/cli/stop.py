@@ -185,7 +185,7 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
 
     :param unheard: further robots to list.
     """
-    from swarm_consensus.features.stop.protocol.messages import HELD, RobotMotion
+    from swarm_consensus.features.stop.protocol.messages import HELD, Motion, RobotMotion
 
     robots = {robot: RobotMotion(robot, None, '') for robot in unheard}
     for answer in answers:
@@ -200,7 +200,7 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
         motion = robots[robot].motion
         reason = robots[robot].reason
         word = 'NOT HEARD' if motion is None else motion.name.lower().replace('_', ' ')
-        at_rest = at_rest and word == 'at rest'
+        at_rest = at_rest and motion is Motion.AT_REST
         lines.append(f'{robot:<16} {word}{f": {reason}" if reason else ""}')
     stops = sorted({stop for each in answers for stop in (*each.stops, *each.other_stops)})
     none = 'none' if any(answer.robots for answer in answers) else 'unknown'

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from rclpy.task import Future
 
-from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
 from swarm_consensus.core.client import calls, service_calls
 from swarm_consensus.core.client.attempts import Attempts, Resend
 from swarm_consensus.core.client.channels import Channels
@@ -26,6 +26,7 @@ DONE = KeyChange(Status.DECIDED, '', ResultStatus.DONE, 7)
 DISK_FULL = KeyChange(Status.REFUSED, 'the disk is full')
 NO_QUORUM = KeyChange(Status.NO_QUORUM, 'no leader')
 CONFLICT = KeyChange(Status.REFUSED, 'the version differs', ResultStatus.CONFLICT, 7)
+REVISION_DIFFERS = OTHER_REVISION.format(subject='door', revision=1, expected=0)
 FORGOTTEN = KeyChange(Status.REFUSED, 'expired', ResultStatus.SESSION_EXPIRED, 7)
 
 
@@ -46,7 +47,7 @@ def sent(count):
         *(DISK_FULL, NO_QUORUM, FORGOTTEN),
         no_answer('door', Level.COMMITTED, Status.REFUSED, EXPIRED),
         no_answer('door', Level.AGREED, Status.UNDECIDED, 'too little support'),
-        no_answer('door', Level.AGREED, Status.REFUSED, "'door' stands at revision 1"),
+        no_answer('door', Level.AGREED, Status.REFUSED, REVISION_DIFFERS),
     ],
 )
 def test_rejection_ends_a_call_only_when_all_attempts_are_rejected(rejection):

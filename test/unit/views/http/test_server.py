@@ -10,9 +10,14 @@ from swarm_testing.http_api import Api, problem
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 
-from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.reasons import (
+    DUPLICATE_LOCATION,
+    EXPIRED,
+    RETRY_REJECTED,
+    TOO_MANY_PROPOSALS,
+    TOO_MANY_WAIT,
+)
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.core.log.proposals import TOO_MANY_WAIT
 from swarm_consensus.core.radio.keys.keyring import Keyring
 from swarm_consensus.core.radio.keys.rights import RIGHTS
 from swarm_consensus.features.fleet.controls.client import ControlOutcome
@@ -181,14 +186,22 @@ def test_idle_connections_make_room_for_a_new_caller(monkeypatch):
         assert idle.recv(1) == b''
 
 
+def rejected_retry(reason):
+    return RETRY_REJECTED.format(why='no answer', status='REFUSED', reason=reason)
+
+
 @pytest.mark.parametrize(
     ('status', 'reason', 'of_change', 'of_read'),
     [
         (Status.UNKNOWN, 'no answer', 504, 503),
-        (Status.UNKNOWN, f'a retry was answered with REFUSED: {TOO_MANY_WAIT}', 504, 503),
+        (Status.UNKNOWN, rejected_retry(TOO_MANY_WAIT), 504, 503),
+        (Status.UNKNOWN, rejected_retry(Keyring().refusal('laptop', '')), 504, 403),
         (Status.REFUSED, EXPIRED, 504, 504),
         (Status.REFUSED, TOO_MANY_WAIT, 503, 503),
+        (Status.REFUSED, TOO_MANY_PROPOSALS, 503, 503),
         (Status.REFUSED, Keyring().refusal('laptop', ''), 403, 403),
+        (Status.REFUSED, DUPLICATE_LOCATION.format(name='try again'), 409, 409),
+        (Status.REFUSED, "'try again' is not a label of subject 'sign'", 422, 422),
     ],
 )
 def test_status_of_an_answer(status, reason, of_change, of_read):

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import count
 
 from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.base.reasons import CALL_LATE, CALL_RATE, TOO_MANY_BYTES, TOO_MANY_CALLS
 from swarm_consensus.core.base.units import MICROSECOND, SECOND
 from swarm_consensus.core.radio.pacing.budget import TokenBucket
 from swarm_consensus.core.radio.wire.chunks import OPENING, UnitFragment, UnitKind, end_unit
@@ -327,9 +328,9 @@ class Callee:
         bounds, processes = CALL_BOUNDS[urgent], station.processes.values()
         calls = 'urgent calls' if urgent else 'calls'
         if not spend(station.new_calls[urgent], now_ns):
-            return 'CALL_RATE', f'a station may open {bounds.calls_per_second} {calls} a second'
+            return 'CALL_RATE', CALL_RATE.format(most=bounds.calls_per_second, calls=calls)
         if sum(len(each.calls[urgent]) for each in processes) >= bounds.calls_max:
-            reason = f'a station may have {bounds.calls_max} open {calls}'
+            reason = TOO_MANY_CALLS.format(most=bounds.calls_max, calls=calls)
             if not urgent:
                 return 'TOO_MANY_CALLS', reason
             # Requests that wait for a robot to come to rest must not keep a new stop out.
@@ -340,7 +341,7 @@ class Callee:
             return 'OVERSIZE', reason
         most = bounds.held_bytes_max
         if size + sum(each.session.lanes[urgent].assembler.bytes for each in processes) > most:
-            return 'TOO_MANY_BYTES', f'a station may send {most} bytes of payloads at a time'
+            return 'TOO_MANY_BYTES', TOO_MANY_BYTES.format(most=most)
         return '', ''
 
     def _open(self, call: _Call, unit: bytes, now_ns: int) -> None:
@@ -349,7 +350,7 @@ class Callee:
         endpoint, made_us = OPENING.unpack_from(unit)
         age_ns = now_ns - made_us * MICROSECOND
         if not 0 <= age_ns <= CALL_AGE_NS_MAX + len(unit) * SECOND // PAYLOAD_BYTES_PER_SECOND:
-            self._refuse(call, 'LATE', f'the call took {age_ns / SECOND:.0f} s to reach the robot')
+            self._refuse(call, 'LATE', CALL_LATE.format(age_s=age_ns / SECOND))
             return
         call.local = next(self._numbers)
         self._calls[call.local] = call

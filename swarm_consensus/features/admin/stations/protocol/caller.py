@@ -13,6 +13,7 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.base.reasons import CALLS_QUEUED
 from swarm_consensus.core.base.units import MICROSECOND, SECOND
 from swarm_consensus.core.radio.wire.chunks import (
     OPENING,
@@ -128,7 +129,7 @@ class Caller:
         most = CALL_BOUNDS[call.urgent].held_bytes_max
         reason = oversize('payload', len(call.payload), call.urgent)
         if not reason and queue.bytes + len(call.payload) > most:
-            reason = f'more than {most} bytes of calls wait for {call.robot}'
+            reason = CALLS_QUEUED.format(most=most, robot=call.robot)
         if reason:
             self.events.append(CallEnded(call.call, CallStatus.REFUSED, reason))
             return

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from swarm_consensus.core.base.reasons import KEY_REVOKED, WRONG_KEY
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import Feature, ticks_until
@@ -93,7 +94,7 @@ class StationsFeature(Feature):
         for name, key in tuple(self._keys.items()):
             if keyring.key(name) != key or not keyring.is_station(name):
                 del self._keys[name]
-                self._callee.expel(name, f'the key of "{name}" was revoked')
+                self._callee.expel(name, KEY_REVOKED.format(name=name))
 
     def _reject(self, header: FrameHeader, now_ns: int, outputs: list[Output]) -> None:
         name, keyring = header.sender, self._keyring
@@ -102,9 +103,7 @@ class StationsFeature(Feature):
             return
         if keyring.key(name) is not None:
             counter = 'WRONG_KEY'
-            reason = (
-                f'the frames of "{name}" are not signed with the key that the swarm has admitted'
-            )
+            reason = WRONG_KEY.format(name=name)
         else:
             counter = 'REVOKED_KEY' if keyring.is_revoked(name) else 'UNKNOWN_KEY'
             reason = keyring.refusal(name, '')

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from random import Random
 
+from swarm_consensus.core.base.reasons import OTHER_KEYS, ROBOT_KEY_REVOKED
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.values.events import FrameArrived, FrameUnreadable, Input, Output
@@ -30,11 +31,6 @@ from swarm_consensus.features.admin.stations.messages import AbandonCall, OpenCa
 from swarm_consensus.features.admin.stations.protocol.caller import ALL_ROBOTS, Caller, Request
 from swarm_consensus.features.admin.stations.protocol.messages import KeyRejected
 from swarm_consensus.features.admin.stations.protocol.session import class_of
-
-OTHER_KEYS = (
-    'its frames fail the signature check: the robot and this station have different keys in '
-    'their files, or only this station has keys'
-)
 
 
 @value
@@ -199,7 +195,7 @@ class StationRuntime:
         header, caller = frame.header, self._caller
         receipt = self._guard.receive(*frame)
         if self.keyring and self.keyring.is_revoked(header.sender):
-            caller.explain(header.sender, 'its key was revoked', now_ns)
+            caller.explain(header.sender, ROBOT_KEY_REVOKED, now_ns)
         elif receipt.verdict is FrameVerdict.FORGED:
             caller.explain(header.sender, OTHER_KEYS, now_ns)
         if receipt.verdict is FrameVerdict.ACCEPTED and header.sender not in self._guard.robots:

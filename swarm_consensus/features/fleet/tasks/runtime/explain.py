@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 import shlex
 
+from swarm_consensus.core.base.reasons import CARRIER_AWAY
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.proposals import OperationKind
@@ -81,7 +82,4 @@ def confirmation_refusal(core: Core, task: str) -> str:
     if not away:
         return ''
     resolution = 'on-robot' if with_tasks(core.state).tasks.step_of(task) == PICKUP else 'delivered'
-    return (
-        f'{away}; confirm when it has returned, or if the step is done, run '
-        f'`swarm tasks resolve {shlex.quote(task)} {resolution}`'
-    )
+    return CARRIER_AWAY.format(absence=away, task=shlex.quote(task), resolution=resolution)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
+from swarm_consensus.core.base.reasons import OTHER_TASK_SETTINGS
 from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.fleet.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.fleet.tasks.protocol.allocation.bundle import Bend
@@ -108,7 +109,4 @@ def _difference(robot: str, differences: Sequence[SettingDifference]) -> str:
         f'tasks_{name} is {theirs or "not used"} there and {own or "not used"} here'
         for name, theirs, own in shared or differences
     ]
-    return (
-        f"'{robot}' bids for tasks by other settings than this robot: {'; '.join(texts)}. Tasks "
-        'are allocated well only if all robots have the same settings'
-    )
+    return OTHER_TASK_SETTINGS.format(robot=robot, differences='; '.join(texts))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 
+from swarm_consensus.core.base.reasons import TAKES_NO_TASKS
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
@@ -70,7 +71,7 @@ class WorkerDiagnostics:
             text = f'follows an order: {refusal.text}'
         elif refusal and refusal.code not in CHARGING_CODES:
             level = DiagnosticStatus.WARN
-            text = f'takes no tasks: {refusal.text}'
+            text = TAKES_NO_TASKS.format(reason=refusal.text)
         elif charging_code in CHARGING_CODES and not task:
             text = charging_text
             values.append(KeyValue(key='charging', value=charging_code))

@@ -9,6 +9,7 @@ from typing import Any
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 
+from swarm_consensus.core.base.reasons import SERVICE_BUSY
 from swarm_consensus.core.ros.qos import REQUESTS, REQUESTS_DEPTH
 from swarm_consensus.features.admin.stations.endpoints import Endpoint
 from swarm_consensus.features.admin.stations.node.gateway.permission import CallRefusedError
@@ -47,9 +48,7 @@ class LocalServices:
     def check_room(self, station: str, endpoint: Endpoint) -> None:
         """Raise CallRefusedError if too many requests of a station wait at a service."""
         if self._unanswered[station, endpoint.key] >= REQUESTS_DEPTH:
-            raise CallRefusedError(
-                f'{REQUESTS_DEPTH} requests of "{station}" to this service are still waiting'
-            )
+            raise CallRefusedError(SERVICE_BUSY.format(count=REQUESTS_DEPTH, station=station))
 
     def send(
         self, station: str, endpoint: Endpoint, request: Any, answered: Callable[[Any], object]

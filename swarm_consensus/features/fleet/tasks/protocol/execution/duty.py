@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.reasons import LEAVES_TASKS
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.fleet.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.fleet.driving.protocol.refusal import TaskRefusal
@@ -48,8 +49,7 @@ class Duty:
     def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot declines tasks, or None if it accepts them."""
         if now_ns < self._paused_until_ns:
-            text = f'it leaves tasks to others for a moment: {self._pause_reason}'
-            return TaskRefusal('failure', text)
+            return TaskRefusal('failure', LEAVES_TASKS.format(reason=self._pause_reason))
         battery = self.battery
         if not battery.settings.battery_reserve or not battery.has_driver:
             return None
