@@ -60,11 +60,7 @@ from swarm_consensus.features.agreed.protocol.responder import CatchUpResponder
 from swarm_consensus.features.agreed.protocol.running import RunningInstances
 from swarm_consensus.features.agreed.protocol.settled import SettledInstances
 from swarm_consensus.features.agreed.protocol.statements import OwnStatements
-from swarm_consensus.features.agreed.protocol.subject import (
-    SubjectEpochs,
-    SubjectTable,
-    subject_hash,
-)
+from swarm_consensus.features.agreed.protocol.subject import SubjectEpochs, SubjectTable
 from swarm_consensus.features.agreed.protocol.subset import SubsetRules
 
 
@@ -78,8 +74,6 @@ class Agreement:
     :param serves: returns whether a subject uses this level; messages about other subjects are
         dropped.
     :ivar dropped: number of dropped messages, by reason.
-    :ivar state_hash: hash of all subjects' settled epochs; robots with equal hashes have settled
-        the same ones.
     """
 
     def __init__(
@@ -124,9 +118,6 @@ class Agreement:
         )
         # Instances that may have new statements or a result, by subject and epoch.
         self._touched = self._opener.restore(tuple(restored), self._now)
-        self.state_hash = 0
-        for record in self._subjects:
-            self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
 
     # -- the steps of an epoch ---------------------------------------------------------------------
 
@@ -142,7 +133,7 @@ class Agreement:
                 if self._running.awaits_census(subject):
                     return None
                 return None if self._running.is_full(subject) else epoch
-            if not instance.subset.proposed and instance.subset.vector is None:
+            if instance.awaits_own_input:
                 return epoch
         return None
 
@@ -161,7 +152,7 @@ class Agreement:
         if instance is None:
             instance = self._running.open(self._subjects.open(subject), epoch, self._me, self._now)
         pieces = instance.subset.propose(value)
-        # An input is also a promise, so persist it with its statement before sending it.
+        # An input is binding, so persist it with its statement before sending it.
         instance.flush(self._pending, self._now)
         for piece in pieces:
             self._pending.queue_message((), piece)
@@ -304,20 +295,16 @@ class Agreement:
         outcome: bytes,
         recent: tuple[tuple[int, bytes], ...],
     ) -> None:
-        oldest = max(record.settled, epoch - self.config.window) + 1
-        missed = tuple(
+        before = record.settled
+        expired = epoch - self.config.window
+        missed = [
             earlier
-            for earlier in range(oldest, epoch + 1)
+            for earlier in range(max(before, expired) + 1, epoch + 1)
             if earlier not in record.live
             and not self._catch_up.must_stay_silent(record.name, earlier)
-        )
-        before = record.settled
-        self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
-        self.state_hash ^= subject_hash(record.name, epoch)
-        record.settle(epoch, outcome, (*record.recent, *recent))
-        record.missed = tuple(
-            earlier for earlier in (*record.missed, *missed) if earlier > epoch - self.config.window
-        )
+        ]
+        self._subjects.settle(record, epoch, outcome, recent)
+        record.missed = tuple(earlier for earlier in (*record.missed, *missed) if earlier > expired)
         self._pending.queue_write(record.to_record())
         for old, instance in tuple(record.live.items()):
             if old > epoch:
@@ -407,7 +394,6 @@ class Agreement:
 
     def _forget(self, record: SubjectEpochs) -> None:
         """Delete a subject, in the same write as the census that removed it."""
-        self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
         for epoch in record.live:
             self._running.remove(record.name, epoch)
         self._settled.discard(record)
@@ -436,6 +422,11 @@ class Agreement:
     def is_recovering(self) -> bool:
         """Whether this robot lost its state and must still stay silent in some epoch."""
         return self._catch_up.is_recovering
+
+    @property
+    def state_hash(self) -> int:
+        """Return the hash of the settled epochs of all subjects."""
+        return self._subjects.state_hash
 
     def has_room(self, subject: str) -> bool:
         """Return whether a subject is stored already, or fits within `subjects_max`."""
@@ -483,9 +474,7 @@ class Agreement:
     def awaits_own_input(self, subject: str, epoch: int) -> bool:
         """Return whether an opened instance is still waiting for this robot's input."""
         instance = self._running.get((subject, epoch))
-        if instance is None or instance.subset.proposed:
-            return False
-        return instance.subset.vector is None
+        return instance is not None and instance.awaits_own_input
 
     @property
     def is_idle(self) -> bool:

@@ -71,6 +71,11 @@ class Instance:
         self._pulled: dict[int, int] = {}
         self._offers = 0
 
+    @property
+    def awaits_own_input(self) -> bool:
+        """Whether this robot has not proposed, and still can."""
+        return not self.subset.proposed and self.subset.vector is None
+
     # -- time -----------------------------------------------------------------------------------
 
     def on_progress(self, now: int) -> None:

@@ -128,7 +128,7 @@ class InstanceOpener:
         for kept in self._without_forgotten(restored):
             if isinstance(kept, SubjectKept):
                 subject = self.subjects.open(kept.subject)
-                subject.settle(kept.epoch, kept.outcome, kept.recent)
+                self.subjects.settle(subject, kept.epoch, kept.outcome, kept.recent)
                 subject.missed = kept.missed
             elif isinstance(kept, InputKept):
                 values = inputs.setdefault((kept.subject, kept.epoch), {})

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 import math
 import struct
 from typing import TypeVar
@@ -140,7 +140,9 @@ def judge(
     if before.revision and has_evidence_votes and not policy.revise:
         # Only a firm result of evidence replaces a guess.
         late = False
-    tally = _tally_votes(policy, fault_model, votes, late=late, before=before, epoch=epoch)
+    if not policy.takes_evidence and policy.fusion in MIDDLES:
+        votes = _of_commonest_length(votes)
+    tally = _Poll(policy, fault_model, votes, late=late, before=before, epoch=epoch).tally()
     if not tally.voters and (refused := sum(map(bool, objections.values()))):
         plus = f'{tally.reason}; the proposals of {refused} more do not count'
         tally = replace(tally, reason=plus)
@@ -225,214 +227,199 @@ def _numbers(value: bytes) -> tuple[float, ...]:
 # -- from votes to a tally ------------------------------------------------------------------------
 
 
-def _tally_votes(
-    policy: Policy,
-    fault_model: FaultModel,
-    votes: list[_Vote],
-    late: bool,
-    before: EpochOutcome,
-    epoch: int,
-) -> _Tally:
-    if not policy.takes_evidence and not is_entry_point(policy.fusion):
-        if policy.fusion not in MIDDLES:
-            return _count_proposals(policy, fault_model, votes)
-        votes = _of_commonest_length(votes)
-    need = fault_model.quorum(policy)
-    if len(votes) < need:
-        return _Tally(_too_few_reason(policy, before, votes, need))
-    if is_entry_point(policy.fusion):
-        return _apply_user_rule(policy, fault_model, votes, late=late, before=before, epoch=epoch)
-    if policy.numbers:
-        return _fuse_measurements(policy, fault_model, votes, late)
-    if policy.labels:
-        return _pool_votes(policy, fault_model, votes, late)
-    return _middle_of_numbers(policy, fault_model, votes)
+@dataclass(frozen=True, slots=True)
+class _Poll:
+    """
+    The valid votes of an epoch, with all that the rules need to evaluate them.
 
+    :param late: whether the deadline has passed.
+    """
 
-def _too_few_reason(policy: Policy, before: EpochOutcome, votes: list[_Vote], need: int) -> str:
-    count = len(votes)
-    has_only_proposals = all(vote.has_proposal for vote in votes)
-    if policy.labels and before.revision and not policy.revise and has_only_proposals:
-        # Explain that evidence was ignored, or users would suspect the network.
-        return (
-            f'it is decided and `revise: never`: only proposals count, '
-            f'{_robots(count, "has", "have")} proposed and {need} must'
+    policy: Policy
+    fault_model: FaultModel
+    votes: list[_Vote]
+    late: bool
+    before: EpochOutcome
+    epoch: int
+
+    def tally(self) -> _Tally:
+        """Evaluate the votes with the policy's rule."""
+        policy = self.policy
+        if not (policy.takes_evidence or is_entry_point(policy.fusion) or policy.fusion in MIDDLES):
+            return self._count_proposals()
+        need = self.fault_model.quorum(policy)
+        if len(self.votes) < need:
+            return _Tally(self._too_few_reason(need))
+        if is_entry_point(policy.fusion):
+            return self._apply_user_rule()
+        if policy.numbers:
+            return self._fuse_measurements()
+        return self._pool_votes() if policy.labels else self._middle_of_numbers()
+
+    def _too_few_reason(self, need: int) -> str:
+        count = len(self.votes)
+        has_only_proposals = all(vote.has_proposal for vote in self.votes)
+        is_final = self.before.revision and not self.policy.revise
+        if self.policy.labels and is_final and has_only_proposals:
+            # Explain that evidence was ignored, or users would suspect the network.
+            return (
+                f'it is decided and `revise: never`: only proposals count, '
+                f'{_robots(count, "has", "have")} proposed and {need} must'
+            )
+        return f'{_robots(count, "has", "have")} spoken, {need} must'
+
+    def _count_proposals(self) -> _Tally:
+        """Count proposals of the same choice and value, by robots or by their weights."""
+        behind: dict[tuple[str, bytes], list[_Vote]] = {}
+        for vote in self.votes:
+            behind.setdefault((vote.choice, vote.value), []).append(vote)
+        if not behind:
+            return _Tally('no robot has proposed anything')
+        weighed = self.policy.fusion == 'weighted_plurality'
+
+        def weight(group: Iterable[_Vote]) -> float:
+            return math.fsum([vote.weight if weighed else 1.0 for vote in group])
+
+        need = self.fault_model.required_support(self.policy)
+        backed = {what: group for what, group in behind.items() if len(group) >= need}
+        if not backed:
+            most = max(map(len, behind.values()))
+            return _Tally(
+                f'{_robots(most, "stands", "stand")} behind the same proposal, {need} must'
+            )
+        choice, proposed_value = min(backed, key=lambda what: (-weight(backed[what]), what))
+        group = backed[choice, proposed_value]
+        return _Tally(
+            status=Status.DECIDED,
+            choice=choice,
+            value=proposed_value,
+            confidence=weight(group) / weight(self.votes),
+            proposer=group[0].robot,
+            voters=_names(group),
         )
-    return f'{_robots(count, "has", "have")} spoken, {need} must'
+
+    def _pool_votes(self) -> _Tally:
+        """Pool votes over labels."""
+        policy, fault_model, votes = self.policy, self.fault_model, self.votes
+        rows = [vote.row for vote in votes]
+        weights = [vote.weight for vote in votes]
+        is_any = policy.fusion == ANY
+        trim = fault_model.one_honest - 1 if is_any else fault_model.trim_count(len(votes))
+        probabilities = pool(policy.fusion, rows, weights, trim, policy.correlation)
+        index = first_best(probabilities)
+        best = BestLabel(index, probabilities[index])
+        is_unanimous = not any(row[index] for row in rows)
+        # A proposal overrules the evidence, but liars alone must not switch the check off.
+        is_proposed = (
+            sum(vote.choice == policy.labels[index] for vote in votes) >= fault_model.one_honest
+        )
+        if fault_model.checks_contradictions and not (is_unanimous or is_proposed or is_any):
+            is_weighted = policy.fusion in (*POOLS, 'weighted_plurality')
+            best = unless_rejected(
+                best,
+                np.array([normalise(row) for row in rows]),
+                weights if is_weighted else [1.0] * len(votes),
+                robots=_names(votes),
+                labels=policy.labels,
+                is_robust=policy.fusion not in POOLS,
+            )
+        return self._check_confidence(policy.labels[best.index], best.confidence, best.disagreement)
+
+    def _fuse_measurements(self) -> _Tally:
+        evidence = {vote.robot: WeightedRow(vote.row, vote.weight) for vote in self.votes}
+        best = fuse_numbers(self.policy, evidence, liars=self.fault_model.one_honest - 1)
+        poll = replace(self, policy=replace(self.policy, confidence=0.0))
+        return poll._check_confidence(best.numbers, best.confidence, best.disagreement)
+
+    def _apply_user_rule(self) -> _Tally:
+        """Evaluate the votes with a user-defined rule."""
+        told = [
+            {
+                'robot': vote.robot,
+                'weight': vote.weight,
+                'log_likelihood': list(vote.row),
+                'choice': vote.choice,
+                'value': vote.value,
+            }
+            for vote in self.votes
+        ]
+        subject = {
+            'labels': list(self.policy.labels),
+            'faults': self.fault_model.faults,
+            'lies': self.fault_model.lies,
+            'late': self.late,
+            'epoch': self.epoch,
+            'revision': self.before.revision,
+            'choice': self.before.choice,
+            'value': self.before.value,
+        }
+        try:
+            result = call_rule(self.policy.fusion, self.policy, told, subject)
+        except RuleError as error:
+            return _Tally(str(error))
+        if result is None:
+            return _Tally(f"the rule '{self.policy.fusion}' decided nothing")
+        choice, confidence, value = result
+        tally = self._check_confidence(choice, confidence)
+        return replace(tally, value=value) if value and tally.voters else tally
+
+    def _check_confidence(self, choice: str, confidence: float, disagreement: str = '') -> _Tally:
+        """Check a choice against the required confidence."""
+        policy, fault_model, votes = self.policy, self.fault_model, self.votes
+        status = Status.DECIDED
+        if disagreement:
+            if not (self.late and policy.decide_at_deadline):
+                return _Tally(disagreement)
+            status = Status.LOW_CONFIDENCE
+        elif confidence < policy.confidence:
+            shown = (
+                format_confidence(confidence)
+                if fault_model.checks_contradictions
+                else f'{confidence:.2f}'
+            )
+            text = f"'{choice}' is in front with {shown}, {policy.confidence:g} is asked"
+            if not self.late:
+                return _Tally(f'{text} before the deadline')
+            if not policy.decide_at_deadline:
+                return _Tally(f'{text}, and the deadline has passed')
+            status = Status.LOW_CONFIDENCE
+        proposers = [vote for vote in votes if vote.has_proposal and vote.choice == choice]
+        need = fault_model.required_support(policy)
+        if policy.expires_after_ns and len(proposers) < min(fault_model.one_honest, need):
+            # A proposed value never expires, so liars alone must not make the decision one.
+            proposers = []
+        return _Tally(
+            reason=disagreement,
+            status=status,
+            choice=choice,
+            value=_most_supported([vote.value for vote in proposers], need, b''),
+            confidence=confidence,
+            proposer=proposers[0].robot if proposers else '',
+            voters=_names(votes),
+        )
+
+    def _middle_of_numbers(self) -> _Tally:
+        """Compute the per-coordinate median or trimmed mean of the proposed numbers."""
+        policy, fault_model, votes = self.policy, self.fault_model, self.votes
+        if len(votes) < (need := fault_model.required_support(policy)):
+            return _Tally(f'{_robots(len(votes), "has", "have")} given numbers, {need} must')
+        columns = list(zip(*[_numbers(vote.value) for vote in votes], strict=True))
+        numbers = middle(columns, policy.fusion, fault_model.trim_count(len(votes)))
+        # Normalize -0.0: the sign of a sum of zeros differs between Python versions.
+        value = struct.pack(f'<{len(numbers)}d', *[number + 0.0 for number in numbers])
+        return _Tally(
+            status=Status.DECIDED,
+            choice=_most_supported([vote.choice for vote in votes], need, ''),
+            value=value,
+            confidence=1.0,
+            proposer=votes[0].robot,
+            voters=_names(votes),
+        )
 
 
 def _robots(count: int, one: str, many: str) -> str:
     """Format a robot count with the matching singular or plural verb."""
     return f'1 robot {one}' if count == 1 else f'{count} robots {many}'
-
-
-def _count_proposals(policy: Policy, fault_model: FaultModel, votes: list[_Vote]) -> _Tally:
-    """Count proposals of the same choice and value, by robots or by their weights."""
-    behind: dict[tuple[str, bytes], list[_Vote]] = {}
-    for vote in votes:
-        behind.setdefault((vote.choice, vote.value), []).append(vote)
-    if not behind:
-        return _Tally('no robot has proposed anything')
-    weighed = policy.fusion == 'weighted_plurality'
-
-    def weight(group: Iterable[_Vote]) -> float:
-        return math.fsum([vote.weight if weighed else 1.0 for vote in group])
-
-    need = fault_model.required_support(policy)
-    backed = {what: group for what, group in behind.items() if len(group) >= need}
-    if not backed:
-        most = max(map(len, behind.values()))
-        return _Tally(f'{_robots(most, "stands", "stand")} behind the same proposal, {need} must')
-    choice, proposed_value = min(backed, key=lambda what: (-weight(backed[what]), what))
-    group = backed[choice, proposed_value]
-    return _Tally(
-        status=Status.DECIDED,
-        choice=choice,
-        value=proposed_value,
-        confidence=weight(group) / weight(votes),
-        proposer=group[0].robot,
-        voters=_names(group),
-    )
-
-
-def _pool_votes(policy: Policy, fault_model: FaultModel, votes: list[_Vote], late: bool) -> _Tally:
-    """Pool votes over labels."""
-    rows = [vote.row for vote in votes]
-    weights = [vote.weight for vote in votes]
-    is_any = policy.fusion == ANY
-    trim = fault_model.one_honest - 1 if is_any else fault_model.trim_count(len(votes))
-    probabilities = pool(policy.fusion, rows, weights, trim, policy.correlation)
-    index = first_best(probabilities)
-    best = BestLabel(index, probabilities[index])
-    is_unanimous = not any(row[index] for row in rows)
-    # A proposal is meant to overrule the evidence, but liars alone must not switch the check off.
-    is_proposed = (
-        sum(vote.choice == policy.labels[index] for vote in votes) >= fault_model.one_honest
-    )
-    if fault_model.checks_contradictions and not (is_unanimous or is_proposed or is_any):
-        is_weighted = policy.fusion in (*POOLS, 'weighted_plurality')
-        best = unless_rejected(
-            best,
-            np.array([normalise(row) for row in rows]),
-            weights if is_weighted else [1.0] * len(votes),
-            robots=_names(votes),
-            labels=policy.labels,
-            is_robust=policy.fusion not in POOLS,
-        )
-    return _check_confidence(
-        policy,
-        fault_model,
-        votes,
-        late,
-        choice=policy.labels[best.index],
-        confidence=best.confidence,
-        disagreement=best.disagreement,
-    )
-
-
-def _fuse_measurements(
-    policy: Policy, fault_model: FaultModel, votes: list[_Vote], late: bool
-) -> _Tally:
-    evidence = {vote.robot: WeightedRow(vote.row, vote.weight) for vote in votes}
-    best = fuse_numbers(policy, evidence, liars=fault_model.one_honest - 1)
-    return _check_confidence(
-        replace(policy, confidence=0.0),
-        fault_model,
-        votes,
-        late,
-        choice=best.numbers,
-        confidence=best.confidence,
-        disagreement=best.disagreement,
-    )
-
-
-def _apply_user_rule(
-    policy: Policy,
-    fault_model: FaultModel,
-    votes: list[_Vote],
-    late: bool,
-    before: EpochOutcome,
-    epoch: int,
-) -> _Tally:
-    """Evaluate the votes with a user-defined rule."""
-    told = [
-        {
-            'robot': vote.robot,
-            'weight': vote.weight,
-            'log_likelihood': list(vote.row),
-            'choice': vote.choice,
-            'value': vote.value,
-        }
-        for vote in votes
-    ]
-    subject = {
-        'labels': list(policy.labels),
-        'faults': fault_model.faults,
-        'lies': fault_model.lies,
-        'late': late,
-        'epoch': epoch,
-        'revision': before.revision,
-        'choice': before.choice,
-        'value': before.value,
-    }
-    try:
-        result = call_rule(policy.fusion, policy, told, subject)
-    except RuleError as error:
-        return _Tally(str(error))
-    if result is None:
-        return _Tally(f"the rule '{policy.fusion}' decided nothing")
-    choice, confidence, value = result
-    tally = _check_confidence(
-        policy, fault_model, votes, late, choice=choice, confidence=confidence
-    )
-    return replace(tally, value=value) if value and tally.voters else tally
-
-
-def _check_confidence(
-    policy: Policy,
-    fault_model: FaultModel,
-    votes: list[_Vote],
-    late: bool,
-    *,
-    choice: str,
-    confidence: float,
-    disagreement: str = '',
-) -> _Tally:
-    """Check a choice against the required confidence."""
-    status = Status.DECIDED
-    if disagreement:
-        if not (late and policy.decide_at_deadline):
-            return _Tally(disagreement)
-        status = Status.LOW_CONFIDENCE
-    elif confidence < policy.confidence:
-        shown = (
-            format_confidence(confidence)
-            if fault_model.checks_contradictions
-            else f'{confidence:.2f}'
-        )
-        text = f"'{choice}' is in front with {shown}, {policy.confidence:g} is asked"
-        if not late:
-            return _Tally(f'{text} before the deadline')
-        if not policy.decide_at_deadline:
-            return _Tally(f'{text}, and the deadline has passed')
-        status = Status.LOW_CONFIDENCE
-    proposers = [vote for vote in votes if vote.has_proposal and vote.choice == choice]
-    if policy.expires_after_ns and len(proposers) < min(
-        fault_model.one_honest, fault_model.required_support(policy)
-    ):
-        # A proposed value never expires, so liars alone must not make the decision one.
-        proposers = []
-    return _Tally(
-        reason=disagreement,
-        status=status,
-        choice=choice,
-        value=_most_supported(
-            [vote.value for vote in proposers], fault_model.required_support(policy), b''
-        ),
-        confidence=confidence,
-        proposer=proposers[0].robot if proposers else '',
-        voters=_names(votes),
-    )
 
 
 def _of_commonest_length(votes: list[_Vote]) -> list[_Vote]:
@@ -442,26 +429,6 @@ def _of_commonest_length(votes: list[_Vote]) -> list[_Vote]:
         return []
     usual = min(lengths, key=lambda length: (-lengths[length], length))
     return [vote for vote in votes if len(vote.value) == usual]
-
-
-def _middle_of_numbers(policy: Policy, fault_model: FaultModel, votes: list[_Vote]) -> _Tally:
-    """Compute the per-coordinate median or trimmed mean of the proposed numbers."""
-    if len(votes) < (need := fault_model.required_support(policy)):
-        return _Tally(f'{_robots(len(votes), "has", "have")} given numbers, {need} must')
-    columns = list(zip(*[_numbers(vote.value) for vote in votes], strict=True))
-    numbers = middle(columns, policy.fusion, fault_model.trim_count(len(votes)))
-    # Normalize -0.0: the sign of a sum of zeros differs between Python versions.
-    value = struct.pack(f'<{len(numbers)}d', *[number + 0.0 for number in numbers])
-    return _Tally(
-        status=Status.DECIDED,
-        choice=_most_supported(
-            [vote.choice for vote in votes], fault_model.required_support(policy), ''
-        ),
-        value=value,
-        confidence=1.0,
-        proposer=votes[0].robot,
-        voters=_names(votes),
-    )
 
 
 def _most_supported(items: Iterable[ItemT], need: int, none: ItemT) -> ItemT:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right, insort
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from hashlib import blake2b
 
 from swarm_consensus.features.agreed.protocol.census import (
@@ -54,12 +54,6 @@ class SubjectEpochs:
         self.live: dict[int, Instance] = {}
         self.missed: tuple[int, ...] = ()
 
-    def settle(self, epoch: int, outcome: bytes, recent: tuple[tuple[int, bytes], ...]) -> None:
-        """Record the outcome of a newer epoch."""
-        self.settled = epoch
-        self.outcome = outcome
-        self.recent = recent[-RECENT_MAX:]
-
     def outcome_digest(self, epoch: int) -> bytes | None:
         """Return the hash of the outcome of an epoch, if it is a recent one."""
         return dict(self.recent).get(epoch)
@@ -85,6 +79,7 @@ class SubjectTable:
 
     :param most: maximum number of subjects; censuses do not count.
     :ivar count: number of subjects that count towards `most`.
+    :ivar state_hash: hash of all settled epochs; robots with equal hashes have settled the same.
     """
 
     def __init__(self, most: int) -> None:
@@ -92,6 +87,7 @@ class SubjectTable:
         self._by_name: dict[str, SubjectEpochs] = {}
         self._names: list[str] = []
         self.count = 0
+        self.state_hash = 0
         # The subjects and the newest outcome of each census.
         self._shards: dict[str, dict[str, SubjectEpochs]] = {}
         self._censuses: dict[str, CensusOutcome] = {}
@@ -137,6 +133,7 @@ class SubjectTable:
             if record.newest_epoch <= self.base_epoch(record.name)
         ]
         for record in removed:
+            self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
             del self._by_name[record.name]
             del self._shards[census][record.name]
             del self._names[bisect_left(self._names, record.name)]
@@ -158,6 +155,16 @@ class SubjectTable:
             if census := census_of(name):
                 self._shards.setdefault(census, {})[name] = record
         return record
+
+    def settle(
+        self, record: SubjectEpochs, epoch: int, outcome: bytes, recent: Sequence[tuple[int, bytes]]
+    ) -> None:
+        """Record the outcome of a subject's newer epoch; `recent` is added to its hashes."""
+        self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
+        record.settled = epoch
+        record.outcome = outcome
+        record.recent = (*record.recent, *recent)[-RECENT_MAX:]
+        self.state_hash ^= subject_hash(record.name, record.outcome_epoch)
 
     def page(self, after: str, count: int) -> tuple[list[SubjectEpochs], bool]:
         """Return a sorted page of the subjects after a name, and whether more follow."""
