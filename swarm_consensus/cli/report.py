@@ -17,7 +17,7 @@ from swarm_consensus.cli._support.version import version_lines
 from swarm_consensus.core.base.private_files import create_private
 from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.client.cli.printing import escaped
-from swarm_consensus.features.fleet.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
 from swarm_consensus.views.live.observing import ask_observed
 
 if TYPE_CHECKING:

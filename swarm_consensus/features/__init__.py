@@ -22,7 +22,6 @@ _DIRECTORIES = (
     'fleet.schedules',
     'fleet.search',
     'fleet.driving',
-    'fleet.shift',
     'fleet.charging',
     'fleet.controls',
     'fleet.dispatch',

@@ -32,10 +32,10 @@ from swarm_consensus.features.fleet.routes.runtime import RouteFeature
 from swarm_consensus.features.fleet.schedules.runtime import ScheduleFeature
 from swarm_consensus.features.fleet.search.messages import SearchListRequest, SearchListResponse
 from swarm_consensus.features.fleet.search.runtime import SearchFeature
-from swarm_consensus.features.fleet.shift.protocol.figures import HOURS
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.messages import TaskChanged
 from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS
 from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
 from swarm_consensus.features.mapping.objects.runtime.labels import (
     label_scores,

@@ -20,10 +20,10 @@ from swarm_consensus.features.fleet.routes.driving.controller import ARRIVED_M
 from swarm_consensus.features.fleet.routes.driving.driver import RouteDriver
 from swarm_consensus.features.fleet.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.fleet.routes.protocol.agent_position import dock_lines
-from swarm_consensus.features.fleet.shift.protocol.log import ShiftLog
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.fleet.tasks.protocol.directive import Directive
+from swarm_consensus.features.fleet.tasks.shift.protocol.log import ShiftLog
 from swarm_consensus.features.fleet.tasks.worker.plans import new_core
 from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings

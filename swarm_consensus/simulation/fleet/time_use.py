@@ -16,9 +16,9 @@ from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
-from swarm_consensus.features.fleet.shift.protocol import figures
 from swarm_consensus.features.fleet.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.fleet.tasks.protocol.state import with_tasks
+from swarm_consensus.features.fleet.tasks.shift.protocol import figures
 from swarm_consensus.simulation.fleet.robot import FleetRobot
 from swarm_consensus.simulation.nav2.mppi import HORIZON_S
 

@@ -10,14 +10,14 @@ import time
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.fleet.shift.orders import EndedOrder
-from swarm_consensus.features.fleet.shift.protocol.figures import HOURS
-from swarm_consensus.features.fleet.shift.summary import (
+from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.tasks.shift.orders import EndedOrder
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS
+from swarm_consensus.features.fleet.tasks.shift.summary import (
     ShiftSummary,
     earliest_start_s,
     summarize_shift,
 )
-from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.views.history.reader import EventLogError
 from swarm_consensus.views.values import SwarmView
 from swarm_consensus.views.work_record.documents import HistoryGap, WorkHistory

@@ -16,8 +16,8 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import ready_swarm
 from swarm_testing.swarm_probe import SwarmProbe
 
-from swarm_consensus.features.fleet.shift.protocol import log
 from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.tasks.shift.protocol import log
 from swarm_consensus.features.fleet.tasks.worker.nav_worker import NavWorker
 
 

@@ -7,7 +7,7 @@ import asyncio
 from swarm_testing.polling import until
 from swarm_testing.smoke_swarms import run_command
 
-from swarm_consensus.features.fleet.shift.protocol.figures import HOURS
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS
 
 
 async def test_report_shows_the_time_that_a_worker_has_counted(robot_1, body):

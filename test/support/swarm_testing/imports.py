@@ -12,8 +12,7 @@ _BLOCKS = (ast.stmt, ast.ExceptHandler, ast.match_case)
 
 # The features of robots that work. The others, except for the assistant, do not depend on them.
 FLEET = frozenset(
-    'charging controls dispatch driving fleet_state missions routes schedules search '
-    'shift tasks'.split()
+    'charging controls dispatch driving fleet_state missions routes schedules search tasks'.split()
 )
 
 

@@ -5,7 +5,7 @@ from collections import Counter
 from datetime import UTC, datetime
 from unittest.mock import AsyncMock
 
-from swarm_consensus.features.fleet.shift.protocol.figures import HOURS, ShiftFigures
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS, ShiftFigures
 from swarm_consensus.views.history.reader import EventLogError
 from swarm_consensus.views.live.shift_reader import StoredShift, shift_summary
 from swarm_consensus.views.work_record.documents import (

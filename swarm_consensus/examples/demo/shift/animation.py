@@ -11,7 +11,7 @@ from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import MINUTE_S, SECOND
 from swarm_consensus.examples.demo.gif import save_gif
 from swarm_consensus.examples.demo.shift.run import FAULT_S, UnattendedShift
-from swarm_consensus.features.fleet.shift.protocol import figures
+from swarm_consensus.features.fleet.tasks.shift.protocol import figures
 from swarm_consensus.simulation.fleet.robot import FleetRobot
 
 # The width of the image, and the heights of the caption above the plan and the legend below it.

@@ -6,6 +6,7 @@ from swarm_consensus.core.base.graph.access import (
     ADD_TASK,
     LOCAL,
     READ_TASKS,
+    WRITE_HISTORY,
     NameSpace,
     Right,
     Use,
@@ -52,7 +53,7 @@ NEW_DISK_KEY = 'load_unchecked'
 
 MANIFEST = Manifest(
     name='tasks',
-    requires=('charging', 'driving', 'keyvalue', 'shift', 'site'),
+    requires=('charging', 'driving', 'keyvalue', 'site'),
     findings='finding_kinds',
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
@@ -143,6 +144,7 @@ MANIFEST = Manifest(
     reserved=(
         ReservedName(NameSpace.KEY, 'swarm_consensus/tasks/...', None),
         ReservedName(NameSpace.KEY, 'swarm_consensus/task_objects/...', None),
+        ReservedName(NameSpace.KEY, 'shift_log/...', WRITE_HISTORY),
     ),
     names=(
         topic(

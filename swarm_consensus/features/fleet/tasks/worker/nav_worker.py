@@ -37,7 +37,6 @@ from swarm_consensus.features.fleet.driving.node.input_monitor import InputMonit
 from swarm_consensus.features.fleet.driving.node.localization import RobotLocator
 from swarm_consensus.features.fleet.driving.node.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.fleet.driving.protocol.refusal import TaskRefusal
-from swarm_consensus.features.fleet.shift.protocol.log import ShiftLog
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.client.duty import DutyReason
 from swarm_consensus.features.fleet.tasks.client.methods import Tasks
@@ -47,6 +46,7 @@ from swarm_consensus.features.fleet.tasks.protocol.execution.worker_core import 
     WorkerAvailability,
     WorkerCore,
 )
+from swarm_consensus.features.fleet.tasks.shift.protocol.log import ShiftLog
 from swarm_consensus.features.fleet.tasks.worker.diagnostics import WorkerDiagnostics
 from swarm_consensus.features.fleet.tasks.worker.docking import WorkDock
 from swarm_consensus.features.fleet.tasks.worker.plans import new_core

@@ -18,8 +18,8 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_consensus.cli._support.simulation_dashboard import fleet_survey, watched_simulation
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.features.fleet.shift.protocol.figures import HOURS, ShiftFigures
 from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS, ShiftFigures
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.fleet.shift import TransportShift
@@ -27,7 +27,7 @@ from swarm_consensus.simulation.in_process import START_S
 
 # nav_worker, writing every 4 s instead of every minute.
 WORKER = """
-from swarm_consensus.features.fleet.shift.protocol import log
+from swarm_consensus.features.fleet.tasks.shift.protocol import log
 from swarm_consensus.features.fleet.tasks.worker.nav_worker import main
 log.PERIOD_S = 4
 main()

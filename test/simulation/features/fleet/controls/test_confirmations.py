@@ -7,10 +7,10 @@ from swarm_testing.depot import TIMEOUT_NS, Depot
 from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.fleet.controls.messages import ConfirmButton
-from swarm_consensus.features.fleet.shift.protocol.figures import PERSON, WORKING
 from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TermsRequest
 from swarm_consensus.features.fleet.tasks.protocol.control_values import ConfirmStep
 from swarm_consensus.features.fleet.tasks.protocol.operations import CancelTask
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import PERSON, WORKING
 
 
 def waits_at(depot, step):

@@ -14,7 +14,6 @@ from swarm_consensus.features.fleet.charging.protocol.charging import Charging
 from swarm_consensus.features.fleet.charging.settings import ChargingSettings
 from swarm_consensus.features.fleet.driving.protocol.calls import CallEnd
 from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteState
-from swarm_consensus.features.fleet.shift.protocol import figures
 from swarm_consensus.features.fleet.tasks.protocol.execution.execution import (
     ExecutionOutcome,
     ExecutionPlan,
@@ -28,6 +27,7 @@ from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
     LoadState,
     TaskPlace,
 )
+from swarm_consensus.features.fleet.tasks.shift.protocol import figures
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 CARRIED = Itinerary('pallet', (TaskPlace(4.0, 2.0), TaskPlace(5.0, 2.0)), LoadState.ON_ROBOT, 'r0')

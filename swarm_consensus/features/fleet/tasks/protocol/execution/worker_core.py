@@ -14,8 +14,6 @@ from swarm_consensus.features.fleet.charging.protocol.errand import Errand, Erra
 from swarm_consensus.features.fleet.charging.protocol.status import ON_WAY_CODE
 from swarm_consensus.features.fleet.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.fleet.driving.protocol.refusal import TaskRefusal
-from swarm_consensus.features.fleet.shift.protocol import figures as shift
-from swarm_consensus.features.fleet.shift.protocol.log import ShiftSample
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.fleet.tasks.protocol.control_values import OrderState
 from swarm_consensus.features.fleet.tasks.protocol.directive import DirectiveKind
@@ -43,6 +41,8 @@ from swarm_consensus.features.fleet.tasks.protocol.execution.sensor_wait import 
 from swarm_consensus.features.fleet.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.fleet.tasks.protocol.execution.worker_progress import WorkerProgress
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import PICKUP
+from swarm_consensus.features.fleet.tasks.shift.protocol import figures as shift
+from swarm_consensus.features.fleet.tasks.shift.protocol.log import ShiftSample
 
 if TYPE_CHECKING:
     from swarm_consensus.features.fleet.site.graph.roadmap import Roadmap

@@ -10,8 +10,8 @@ from typing import Protocol
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import HOUR_S, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.fleet.shift.protocol.clock import ShiftClock
-from swarm_consensus.features.fleet.shift.protocol.figures import (
+from swarm_consensus.features.fleet.tasks.shift.protocol.clock import ShiftClock
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import (
     CLOCKS,
     HOURS,
     HOURS_KEPT,

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from statistics import median_low
 
-from swarm_consensus.features.fleet.shift.protocol.figures import TOLERANCE_S
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import TOLERANCE_S
 
 # A read is recent for this many periods.
 RECENT_PERIODS = 1.5

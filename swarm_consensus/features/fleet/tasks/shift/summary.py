@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.units import HOUR_S, MINUTE_S
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.fleet.shift.orders import EndedOrder, OrderCounts
-from swarm_consensus.features.fleet.shift.protocol.figures import (
+from swarm_consensus.features.fleet.tasks.shift.orders import EndedOrder, OrderCounts
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import (
     ACTIVITIES,
     CHARGING,
     DONE,

@@ -8,11 +8,11 @@ import msgspec
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.fleet.shift.orders import EndedOrder, OrderCounts
-from swarm_consensus.features.fleet.shift.protocol.figures import DONE, FAILED, HOURS
-from swarm_consensus.features.fleet.shift.protocol.log import ShiftLog, ShiftSample
-from swarm_consensus.features.fleet.shift.summary import SHARES, summarize_shift
 from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.tasks.shift.orders import EndedOrder, OrderCounts
+from swarm_consensus.features.fleet.tasks.shift.protocol.figures import DONE, FAILED, HOURS
+from swarm_consensus.features.fleet.tasks.shift.protocol.log import ShiftLog, ShiftSample
+from swarm_consensus.features.fleet.tasks.shift.summary import SHARES, summarize_shift
 from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 
