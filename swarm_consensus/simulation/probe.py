@@ -146,9 +146,9 @@ class Probe:
         return self._agreement.robots.index(self.name)
 
     @property
-    def standing_hash(self) -> int:
+    def state_hash(self) -> int:
         """Return a hash of this robot's settled state at the `agreed` level."""
-        return 0 if self._agreed is None else self._agreed.standing_hash
+        return 0 if self._agreed is None else self._agreed.state_hash
 
     @property
     def faults_max(self) -> int:

@@ -223,7 +223,7 @@ class Storm:
         if len(set(stand.values())) != 1:
             return f'the robots have applied different logs: {stand}'
         standings = {
-            name: 0 if robot.probe is None else robot.probe.standing_hash
+            name: 0 if robot.probe is None else robot.probe.state_hash
             for name, robot in facts.items()
         }
         if len(set(standings.values())) != 1:
