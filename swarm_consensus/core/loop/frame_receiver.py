@@ -278,14 +278,14 @@ class FrameReceiver:
         nonce = frame.header.nonce
         if self._name_claim.probing or robot not in self._core.log_members.robots:
             return
-        promise = self._core.raft.required_disk_state(robot)
+        acknowledged = self._core.raft.durability.acknowledged_state(robot)
         audience = self._sender.overlay.audience
-        if audience and robot not in audience and not promise.term:
+        if audience and robot not in audience and not acknowledged.term:
             if self._config.robot not in self._core.raft.membership.voters:
                 # The voters and the robot's neighbours have the same information.
                 return
         incarnation = max(self._members.silence(robot, 0)[1], self._swim.incarnation(robot))
-        for message in history_report(robot, nonce, incarnation, promise):
+        for message in history_report(robot, nonce, incarnation, acknowledged):
             self._sender.offer(message, (robot,), in_class=TrafficClass.ELECTION)
 
     # -- duplicate names ---------------------------------------------------------------------------

@@ -2,12 +2,12 @@
 Compares a robot's disk at boot with what its peers remember about it.
 
 A disk restored from an older copy looks healthy. So while a robot probes its name
-(name_claim.py), its peers send what they know about it: its newest boot and its Raft promises
-(core/log/raft/promises.py). The robot takes part only after that.
+(name_claim.py), its peers send what they know about it: its newest boot, and the state that it
+has acknowledged as durable (core/log/raft/durability.py). The robot takes part only after that.
 
-A robot that was further along than its disk shows has forgotten promises: it sets its data aside
-and restarts as if it had lost its log. A robot whose boot number is below one that its peers have
-seen, e.g. with a new disk and a clock in the past, would be mistaken for an earlier boot: it
+A robot that was further along than its disk shows has lost acknowledged state: it sets its data
+aside and restarts as if it had lost its log. A robot whose boot number is below one that its peers
+have seen, e.g. with a new disk and a clock in the past, would be mistaken for an earlier boot: it
 restarts with a higher number.
 
 Peers keep this information only in memory. If they were off too, the robot trusts its disk, and a
@@ -23,9 +23,9 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import UNSIGNED_64
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.log.raft.durability import AcknowledgedState, is_on_disk
 from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.log.raft.messages import AppendReply, Message, VoteReply, VoteRequest
-from swarm_consensus.core.log.raft.promises import Promise, is_kept
 from swarm_consensus.core.loop.values.events import Notice, Output, RestartRequired
 
 # Maximum boot number, which leaves room for later boots.
@@ -47,24 +47,23 @@ class BootReport:
 
 
 def history_report(
-    robot: str, nonce: int, incarnation: int, promise: Promise
+    robot: str, nonce: int, incarnation: int, state: AcknowledgedState
 ) -> tuple[BootReport | Message, ...]:
     """
     Return the messages that remind a probing robot of its earlier state.
 
-    :param promise: result of `Raft.required_disk_state`, so any vote is for the robot itself or
-        for the sender.
+    :param state: any vote in it is for the robot itself or for the sender.
     """
     newest = BootReport(incarnation, nonce)
-    if not promise.term:
+    if not state.term:
         return (newest,)
-    term = promise.term
-    index = promise.index
-    index_term = promise.index_term
-    if promise.vote == robot:
+    term = state.term
+    index = state.index
+    index_term = state.index_term
+    if state.vote == robot:
         return newest, VoteRequest(term, robot, index, index_term, pre=False)
     reply = AppendReply(term, robot, False, index, hint_term=index_term)
-    if promise.vote:
+    if state.vote:
         return newest, reply, VoteReply(term, robot, True, pre=False)
     return newest, reply
 
@@ -102,18 +101,20 @@ class BootHistory:
                     self._newest_boot = max(self._newest_boot, message.incarnation)
                     self._check_boot(sender, message.incarnation)
             elif fresh:
-                self._check_promise(sender, self._promise_in(sender, message))
+                self._check_state(sender, self._state_in(sender, message))
 
-    def _promise_in(self, sender: str, message: object) -> Promise:
-        """Return the promise in an echoed message of ours; an empty one for other messages."""
+    def _state_in(self, sender: str, message: object) -> AcknowledgedState:
+        """Return the state that an echoed message of ours proves; empty for other messages."""
         if isinstance(message, (VoteRequest, VoteReply, AppendReply)):
             if message.sender == self._robot:
                 if isinstance(message, VoteReply):
-                    return Promise(message.term, sender)
+                    return AcknowledgedState(message.term, sender)
                 if isinstance(message, AppendReply):
-                    return Promise(message.term, '', message.index, message.hint_term)
-                return Promise(message.term, self._robot, message.last_index, message.last_term)
-        return Promise()
+                    return AcknowledgedState(message.term, '', message.index, message.hint_term)
+                return AcknowledgedState(
+                    message.term, self._robot, message.last_index, message.last_term
+                )
+        return AcknowledgedState()
 
     def _check_boot(self, sender: str, newest: int) -> None:
         if self._stored_boot is not None and newest > self._stored_boot:
@@ -122,11 +123,11 @@ class BootHistory:
                 f'{sender} has heard boot {newest} of this robot, and its disk {has}'
             )
 
-    def _check_promise(self, sender: str, promise: Promise) -> None:
-        if not is_kept(promise, self._restored):
-            what = f'entry {promise.index}' if promise.index else 'a vote'
+    def _check_state(self, sender: str, state: AcknowledgedState) -> None:
+        if not is_on_disk(state, self._restored):
+            what = f'entry {state.index}' if state.index else 'a vote'
             self._record_data_loss(
-                f'{sender} was promised {what} in term {promise.term} by this robot, and its disk '
+                f'{sender} was promised {what} in term {state.term} by this robot, and its disk '
                 'does not have it'
             )
 

@@ -8,9 +8,9 @@ The caller gets batches from `Raft.take_effects` and executes them in order. Wit
 2. `persist` is written after all earlier ones. If its `last_index_and_term` is not None, the caller
    passes that to `Raft.on_persisted` when it is durable, once per batch and in order.
 3. `send_after` may be sent only once this `persist` and all earlier ones are durable. It contains
-   promises (votes, acknowledgements, candidacies) that must survive a crash. These include
+   votes, acknowledgements and candidacies, which must survive a crash. These include
    heartbeat responses, which report how much of the log is durable. If a write is so slow that the
-   leader would time out, `Raft.keep_alive` provides a response that promises nothing.
+   leader would time out, `Raft.keep_alive` provides a response that acknowledges nothing.
 4. `install` replaces the state machine's state unconditionally; it is also in this batch's
    `persist`. Then `committed` is applied in order. These entries are durable on a quorum. They were
    in `persist` of this or an earlier batch, so after step 2 they are also durable locally.

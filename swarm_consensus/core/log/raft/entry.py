@@ -50,9 +50,9 @@ class HardState:
     :param term: latest term seen.
     :param vote: robot that this robot voted for in that term; '' if there is none.
     :param lost: '' normally; after a log loss, a unique token (`robot:incarnation` of the boot that
-        detected it). The robot's promises are lost with its log, so it neither votes nor campaigns,
-        and its acknowledgements do not count. Its responses carry the token. The leader then
-        demotes it to learner with a membership change that lists the token in
+        detected it). The robot has forgotten what it acknowledged, so it neither votes nor
+        campaigns, and its acknowledgements do not count. Its responses carry the token. The leader
+        then demotes it to learner with a membership change that lists the token in
         `Membership.readmitted` and commits without it. Once the robot knows that *this* change is
         committed, it is an ordinary learner and clears the token. Any other membership in which it
         is not a voter is insufficient, because it may predate its promotion.

@@ -96,7 +96,7 @@ class LogFollower:
             state.clear_loss_token()
 
     def keep_alive(self) -> Send | None:
-        """Return a heartbeat response that promises nothing, or None without a leader."""
+        """Return a heartbeat response for no round and no entries, or None without a leader."""
         if self._state.role is Role.LEADER or not self._state.has_leader_contact:
             return None
         return self._heartbeat_reply(0, 0)

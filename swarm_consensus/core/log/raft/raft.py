@@ -32,7 +32,7 @@ from swarm_consensus.core.log.raft.entry import Membership, Restored
 from swarm_consensus.core.log.raft.following import LogFollower
 from swarm_consensus.core.log.raft.identity import LogIdentity
 from swarm_consensus.core.log.raft.outsiders import Outsiders
-from swarm_consensus.core.log.raft.promises import PeerDurabilityTracker, Promise
+from swarm_consensus.core.log.raft.durability import PeerDurabilityTracker
 from swarm_consensus.core.log.raft.proposals import ProposalIntake, ProposalTracker
 from swarm_consensus.core.log.raft.quorum import quorum_size
 from swarm_consensus.core.log.raft.reads import ReadTracker
@@ -80,7 +80,7 @@ class Raft:
         self._intake = ProposalIntake(state, replicator, transfer)
         self._changes = Reconfigurer(state, replicator, transfer, host)
         self._voters = VoterManager(state, replicator, transfer, self._changes, host)
-        self._promises = PeerDurabilityTracker(state, replicator, self._follower)
+        self.durability = PeerDurabilityTracker(state, replicator, self._follower)
         self._outsiders = Outsiders(state, random)
         self._elector = Elector(state, self._outsiders, self._identity, random)
         self._handlers: dict[type[messages.Message], Callable[[Any], None]] = {
@@ -117,8 +117,8 @@ class Raft:
             self._replicator,
             self._snapshot_sender,
         )
-        # The promises are first, because they record the progress that replication discards.
-        ending = (self._promises, *replication, *requests, self._outsiders, self._elector)
+        # Durability is first, because it records the progress that replication discards.
+        ending = (self.durability, *replication, *requests, self._outsiders, self._elector)
         # The replicator is first, because it appends the entry that membership changes wait for.
         elected = (self._replicator, self._snapshot_receiver, transfer, self._changes, self._voters)
         self._state.listeners = RaftListeners(
@@ -130,7 +130,7 @@ class Raft:
                 transfer.abort_if_target_ineligible,
                 # Earlier rounds were confirmed by a different set of voters.
                 self._reads.end_lease,
-                self._promises.on_membership,
+                self.durability.on_membership,
             ),
             on_committed=(proposals.on_committed, self._changes.on_committed),
             on_installed=(proposals.on_installed,),
@@ -214,10 +214,10 @@ class Raft:
     def _on_vote_request(self, message: messages.VoteRequest) -> None:
         if not self._outsiders.on_vote_request(message):
             self._elector.on_vote_request(message)
-            self._promises.on_vote_request(message)
+            self.durability.on_vote_request(message)
 
     def _on_vote_reply(self, message: messages.VoteReply) -> None:
-        self._promises.on_vote_reply(message)
+        self.durability.on_vote_reply(message)
         self._elector.on_vote_reply(message)
 
     def _on_append_reply(self, message: messages.AppendReply) -> None:
@@ -384,12 +384,7 @@ class Raft:
         self._replicator.on_persisted(index, term)
 
     def keep_alive(self) -> Send | None:
-        """
-        Return a keep-alive for the leader, for use during a slow disk write.
-
-        It may be sent before anything is durable because it promises nothing: it acknowledges no
-        round (on which reads and leases depend) and no entries. Returns None if there is no leader.
-        """
+        """Return a response for the leader that may be sent during a slow disk write, or None."""
         return self._follower.keep_alive()
 
     @property
@@ -589,6 +584,3 @@ class Raft:
         """All other members if this robot is the leader; otherwise ()."""
         return self._replicator.names
 
-    def required_disk_state(self, robot: str) -> Promise:
-        """Return the state that another robot's disk is known to need."""
-        return self._promises.required_disk_state(robot)

@@ -10,7 +10,7 @@ that finds a joint membership completes the change.
 A leader that is no longer a voter leads until the change commits, then asks the best voter to
 campaign immediately and steps down.
 
-A voter that lost its log has also lost its promises: its vote and its acknowledgements. It
+A voter that lost its log has also forgotten its vote and its acknowledgements. It
 therefore never votes and its acknowledgements do not count. To the others it is a failed voter,
 which reduces fault tolerance but not safety. It recovers through a change that demotes it to
 learner, lists the loss token (HardState.lost) and commits without it. It may then clear the token,

@@ -126,7 +126,7 @@ def test_returning_robot_follows_previously_unknown_leader() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize('older', [False, True], ids=['new disk', 'older copy'])
 def test_data_loss_of_admitted_guest_voter_is_detected(older: bool) -> None:
-    """An admitted guest that lost disk state must not vote against its earlier promises."""
+    """An admitted guest that lost disk state must not vote against its earlier votes."""
     swarm = open_swarm(name_probe_ns=SECOND)
     let_in(swarm)
     assert change(swarm, 'r1', ('r1', 'r2', 'g1'), ('r3', 'g2', 'g3')).status is Status.DECIDED

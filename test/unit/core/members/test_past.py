@@ -9,8 +9,8 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.log.raft.durability import AcknowledgedState, is_on_disk
 from swarm_consensus.core.log.raft.entry import Entry, EntryKind, HardState, Restored
-from swarm_consensus.core.log.raft.promises import Promise, is_kept
 from swarm_consensus.core.loop.values.events import Notice
 
 
@@ -161,18 +161,20 @@ def test_robot_with_new_disk_and_clock_in_past_can_rejoin() -> None:
 
 
 @pytest.mark.parametrize(
-    ('promise', 'kept'),
+    ('state', 'kept'),
     [
-        (Promise(), True),
-        (Promise(2, 'b', 3, 2), True),
-        (Promise(1, 'c', 9, 1), True),
-        (Promise(3, 'b'), False),
-        (Promise(2, 'c'), False),
-        (Promise(2, '', 4, 2), False),
+        (AcknowledgedState(), True),
+        (AcknowledgedState(2, 'b', 3, 2), True),
+        (AcknowledgedState(1, 'c', 9, 1), True),
+        (AcknowledgedState(3, 'b'), False),
+        (AcknowledgedState(2, 'c'), False),
+        (AcknowledgedState(2, '', 4, 2), False),
         # The log has an entry of a different term at that index.
-        (Promise(2, '', 2, 2), False),
+        (AcknowledgedState(2, '', 2, 2), False),
     ],
 )
-def test_restored_state_is_checked_against_earlier_promises(promise: Promise, kept: bool) -> None:
+def test_restored_state_is_checked_against_acknowledged_state(
+    state: AcknowledgedState, kept: bool
+) -> None:
     entries = tuple(Entry(n, term, EntryKind.COMMAND) for n, term in ((1, 1), (2, 1), (3, 2)))
-    assert is_kept(promise, Restored(HardState(2, 'b'), entries)) is kept
+    assert is_on_disk(state, Restored(HardState(2, 'b'), entries)) is kept

@@ -1,5 +1,5 @@
 """
-Tracking of what peers' disks must contain, based on their messages.
+Tracks the state that each peer has acknowledged as durable.
 
 A robot persists state before reporting it, so each vote, acknowledgement and campaign reveals how
 far its disk had advanced. A booting robot receives this information (core/members/past.py) and
@@ -22,9 +22,9 @@ from swarm_consensus.core.log.raft.state import RaftState
 
 
 @value
-class Promise:
+class AcknowledgedState:
     """
-    State that a robot's disk must contain.
+    State that a robot has acknowledged as durable, so its disk must contain it.
 
     :param term: a term that the robot reached.
     :param vote: its vote in that term; '' if unknown.
@@ -38,66 +38,69 @@ class Promise:
     index_term: int = 0
 
 
-def is_kept(promise: Promise, restored: Restored) -> bool:
-    """Return whether the restored state contains everything that was promised."""
+_NOTHING = AcknowledgedState()
+
+
+def is_on_disk(acknowledged: AcknowledgedState, restored: Restored) -> bool:
+    """Return whether the restored state contains everything that was acknowledged."""
     hard_state = restored.hard_state
     snapshot = restored.snapshot
-    if hard_state.term != promise.term:
-        return hard_state.term > promise.term
-    if promise.vote and hard_state.vote != promise.vote:
+    if hard_state.term != acknowledged.term:
+        return hard_state.term > acknowledged.term
+    if acknowledged.vote and hard_state.vote != acknowledged.vote:
         return False
-    place = promise.index - 1 - (0 if snapshot is None else snapshot.mark.index)
+    place = acknowledged.index - 1 - (0 if snapshot is None else snapshot.mark.index)
     if place < 0:
         return True
     entries = restored.entries
-    return place < len(entries) and promise.index_term in (0, entries[place].term)
+    return place < len(entries) and acknowledged.index_term in (0, entries[place].term)
 
 
-def _merge_promises(old: Promise, new: Promise) -> Promise:
-    """Merge two promises of the same robot."""
+def _merge(old: AcknowledgedState, new: AcknowledgedState) -> AcknowledgedState:
+    """Merge two acknowledged states of the same robot."""
     if old.term != new.term:
-        return max(old, new, key=lambda promise: promise.term)
-    longer = max(old, new, key=lambda promise: promise.index)
-    return Promise(old.term, old.vote or new.vote, longer.index, longer.index_term)
+        return max(old, new, key=lambda each: each.term)
+    longer = max(old, new, key=lambda each: each.index)
+    return AcknowledgedState(old.term, old.vote or new.vote, longer.index, longer.index_term)
 
 
 class PeerDurabilityTracker:
     """
-    The promises of this robot's peers.
+    The acknowledged state of each peer.
 
-    :ivar _promises: each robot's promises from earlier terms or from its vote.
-    :ivar _readmitted: log-loss tokens (HardState.lost) of robots whose earlier promises are void.
+    :ivar _recorded: each robot's state from earlier terms or from its vote.
+    :ivar _readmitted: log-loss tokens (HardState.lost) of robots whose earlier state is void.
     """
 
     def __init__(self, state: RaftState, replicator: LogReplicator, follower: LogFollower) -> None:
         self._state = state
         self._replicator = replicator
         self._follower = follower
-        self._promises: dict[str, Promise] = {}
+        self._recorded: dict[str, AcknowledgedState] = {}
         self._readmitted = state.membership.readmitted
 
-    def required_disk_state(self, robot: str) -> Promise:
-        """Return the state that another robot's disk is known to need."""
-        return _merge_promises(self._promises.get(robot, Promise()), self._current_promise(robot))
+    def acknowledged_state(self, robot: str) -> AcknowledgedState:
+        """Return the state that another robot is known to have acknowledged."""
+        return _merge(self._recorded.get(robot, _NOTHING), self._current_state(robot))
 
-    def _current_promise(self, robot: str) -> Promise:
-        """Return a robot's promise in the term that this robot leads or follows."""
+    def _current_state(self, robot: str) -> AcknowledgedState:
+        """Return a robot's state in the term that this robot leads or follows."""
         peer = self._replicator.progress.get(robot)
         if peer is not None:
-            return self._make_promise('', 0 if peer.lost else peer.match)
+            return self._make_state('', 0 if peer.lost else peer.match)
         if robot == self._state.leader and robot != self._state.robot:
             # A leader reports a commit only once it is durable on its disk
             # (core/log/runtime/raft_driver.py).
-            return self._make_promise(robot, self._follower.confirmed_commit)
-        return Promise()
+            return self._make_state(robot, self._follower.confirmed_commit)
+        return _NOTHING
 
-    def _make_promise(self, vote: str, index: int) -> Promise:
+    def _make_state(self, vote: str, index: int) -> AcknowledgedState:
         if not index and not vote:
-            return Promise()
-        return Promise(self._state.term, vote, index, max(0, self._state.log.term(index)))
+            return _NOTHING
+        return AcknowledgedState(self._state.term, vote, index, max(0, self._state.log.term(index)))
 
-    def _record_promise(self, robot: str, promise: Promise) -> None:
-        self._promises[robot] = _merge_promises(self._promises.get(robot, Promise()), promise)
+    def _record(self, robot: str, acknowledged: AcknowledgedState) -> None:
+        self._recorded[robot] = _merge(self._recorded.get(robot, _NOTHING), acknowledged)
 
     def on_vote_request(self, message: VoteRequest) -> None:
         """Record a candidate's vote for itself; call this after the term is updated."""
@@ -107,23 +110,23 @@ class PeerDurabilityTracker:
             and message.term == state.term
             and message.candidate in state.known_robots
         ):
-            self._record_promise(message.candidate, Promise(message.term, message.candidate))
+            self._record(message.candidate, AcknowledgedState(message.term, message.candidate))
 
     def on_vote_reply(self, message: VoteReply) -> None:
         """Record a vote for this robot."""
         if message.granted and not message.pre and message.term == self._state.term:
-            self._record_promise(message.voter, Promise(message.term, self._state.robot))
+            self._record(message.voter, AcknowledgedState(message.term, self._state.robot))
 
     def on_role_ending(self) -> None:
-        """Record the promises of this term, before the replication progress is discarded."""
+        """Record the states of this term, before the replication progress is discarded."""
         for robot in (*self._replicator.names, self._state.leader):
-            promise = self._current_promise(robot)
-            if promise.term:
-                self._record_promise(robot, promise)
+            acknowledged = self._current_state(robot)
+            if acknowledged.term:
+                self._record(robot, acknowledged)
 
     def on_membership(self) -> None:
-        """Forget the promises of robots that were readmitted after losing their logs."""
+        """Forget the states of robots that were readmitted after losing their logs."""
         readmitted = self._state.membership.readmitted
         for token in set(readmitted).difference(self._readmitted):
-            self._promises.pop(robot_of_token(token), None)
+            self._recorded.pop(robot_of_token(token), None)
         self._readmitted = readmitted
