@@ -35,7 +35,7 @@ def two_members_at_once(patch: pytest.MonkeyPatch) -> None:
     """Change several voters in one step, without joint consensus."""
 
     def append(changes: Reconfigurer, voters: Iterable[str], learners: Iterable[str]) -> None:
-        losses = [p.lost for p in changes._replicator.followers if p.lost]
+        losses = [p.lost for p in changes._tracker.followers if p.lost]
         membership = begin_change(changes._state.membership, voters, learners, losses)
         changes._append_membership(leave_joint(membership) if membership.joint else membership)
 

@@ -23,7 +23,6 @@ class LinkHealth:
         self._config = core.config
         self._raft = core.raft
         self._state = core.state
-        self._peers = core.members
         self._sender = core.sender
         # Minimum duration of a reported problem, and the age at which a measurement is stale.
         self._patience_ns = outage_ns(core.config.peer_timeout_ns)
@@ -37,7 +36,7 @@ class LinkHealth:
         """Return the status and log any new problems."""
         own = self._config.robot
         radio = self._sender.radio
-        regular = {*self._sender.overlay.ring, self._raft.leader, *self._raft.followers}
+        regular = {*self._sender.overlay.ring, self._raft.leader, *self._raft.tracker.names}
         regular = regular.intersection(alive) - {own}
         self._since_ns = {robot: self._since_ns.get(robot, now_ns) for robot in regular}
         self._behind = {r: each for r, each in self._behind.items() if r in regular or r == own}

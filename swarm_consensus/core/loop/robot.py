@@ -188,7 +188,7 @@ class RobotRuntime:
         core = self._core
         parts = self._parts
         members = core.members
-        parts.lost_logs.report_new(core.raft.followers_without_log, outputs)
+        parts.lost_logs.report_new(core.raft.tracker.followers_without_log, outputs)
         if members.name_claim.finish_probe_if_due(now_ns, parts.boot_history.reporters):
             self._join_swarm(now_ns, outputs)
             if self._stopped:
@@ -213,7 +213,7 @@ class RobotRuntime:
             self._stop(restart, outputs)
             return
         if not self._core.members.name_claim.has_heard_all:
-            self._core.raft.randomize_next_term()
+            self._core.raft.elector.randomize_next_term()
         self._parts.request_dispatcher.dispatch_queued(now_ns, outputs)
 
     # -- between steps -----------------------------------------------------------------------------

@@ -22,6 +22,7 @@ from swarm_consensus.core.log.raft.raft import Raft
 from swarm_consensus.core.log.raft.reads import ReadTracker
 from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.state import RaftState
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.transfer import LeaderTransfer
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
@@ -71,7 +72,7 @@ def no_log_check_on_vote(patch: pytest.MonkeyPatch) -> None:
 
 def read_without_a_round(patch: pytest.MonkeyPatch) -> None:
     """Serve reads without confirming leadership, so they are stale after a transfer."""
-    patch.setattr(LogReplicator, 'confirmed_round', lambda replicator: replicator.round)
+    patch.setattr(ProgressTracker, 'confirmed_round', lambda tracker, own: own)
 
 
 def read_before_a_commit_of_the_term(patch: pytest.MonkeyPatch) -> None:
@@ -154,7 +155,7 @@ def an_empty_log_over_a_snapshot_seems_new(patch: pytest.MonkeyPatch) -> None:
 def what_a_lost_robot_acknowledges_counts(patch: pytest.MonkeyPatch) -> None:
     """Count the acknowledgements of a voter that lost its log."""
 
-    def counted(replicator: LogReplicator, voter: str) -> object:
-        return None if voter == replicator._state.robot else replicator.progress[voter]
+    def counted(tracker: ProgressTracker, voter: str) -> object:
+        return None if voter == tracker._state.robot else tracker.progress[voter]
 
-    patch.setattr(LogReplicator, '_voter_progress', counted)
+    patch.setattr(ProgressTracker, '_voter_progress', counted)

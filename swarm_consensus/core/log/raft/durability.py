@@ -17,7 +17,7 @@ from swarm_consensus.core.log.raft.changes import robot_of_token
 from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.log.raft.following import LogFollower
 from swarm_consensus.core.log.raft.messages import VoteReply, VoteRequest
-from swarm_consensus.core.log.raft.replication import LogReplicator
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.state import RaftState
 
 
@@ -72,9 +72,9 @@ class PeerDurabilityTracker:
     :ivar _readmitted: log-loss tokens (HardState.lost) of robots whose earlier state is void.
     """
 
-    def __init__(self, state: RaftState, replicator: LogReplicator, follower: LogFollower) -> None:
+    def __init__(self, state: RaftState, tracker: ProgressTracker, follower: LogFollower) -> None:
         self._state = state
-        self._replicator = replicator
+        self._tracker = tracker
         self._follower = follower
         self._recorded: dict[str, AcknowledgedState] = {}
         self._readmitted = state.membership.readmitted
@@ -85,7 +85,7 @@ class PeerDurabilityTracker:
 
     def _current_state(self, robot: str) -> AcknowledgedState:
         """Return a robot's state in the term that this robot leads or follows."""
-        peer = self._replicator.progress.get(robot)
+        peer = self._tracker.progress.get(robot)
         if peer is not None:
             return self._make_state('', 0 if peer.lost else peer.match)
         if robot == self._state.leader and robot != self._state.robot:
@@ -119,7 +119,7 @@ class PeerDurabilityTracker:
 
     def on_role_ending(self) -> None:
         """Record the states of this term, before the replication progress is discarded."""
-        for robot in (*self._replicator.names, self._state.leader):
+        for robot in (*self._tracker.names, self._state.leader):
             acknowledged = self._current_state(robot)
             if acknowledged.term:
                 self._record(robot, acknowledged)

@@ -89,6 +89,7 @@ class Elector:
 
     def randomize_next_term(self) -> None:
         """Use a random term for the next campaign, if there is a log that could diverge."""
+        # Unreachable robots that continued from this log are unlikely to reach that term.
         self._randomizes_term = self._log.last_index > 0
 
     def _draw_timeout(self) -> int:
@@ -139,7 +140,11 @@ class Elector:
             self._state.count_drop(Drop.UNASKED)
 
     def suspect_leader(self, has_left: bool) -> None:
-        """Begin or renew a suspicion, and ask the voters whether they share it."""
+        """
+        Suspect `last_leader`, and ask the voters whether they do too; repeat this on every tick.
+
+        :param has_left: whether it has certainly stopped, and so serves no reads from its lease.
+        """
         state = self._state
         may_hold_lease = self._config.clock_drift_percent >= 0 and not has_left
         if self.last_leader in ('', state.robot) or may_hold_lease:

@@ -31,11 +31,10 @@ class LogFollower:
     :ivar _gap_at: index that a learner should have; it reports a gap to the leader otherwise.
     """
 
-    def __init__(self, state: RaftState, host: RaftHost, conflicts: ConflictTracker) -> None:
+    def __init__(self, state: RaftState, conflicts: ConflictTracker) -> None:
         self._state = state
         self._config = state.config
         self._log = state.log
-        self._host = host
         self._conflicts = conflicts
         self._unacked = 0
         self.on_role_ending()

@@ -15,6 +15,9 @@ messages; calling it after every input gives the lowest latency.
 the public ones are read-only for the others. A component calls those created before it, and shares
 `RaftState` with all of them. Changes of that state reach it through the listeners in
 `_connect_listeners`.
+
+The runtime uses four components directly: `transfer` moves the lead, `elector` takes suspicions of
+the leader, `tracker` describes the followers, and `durability` what the peers have acknowledged.
 """
 
 from __future__ import annotations
@@ -41,6 +44,7 @@ from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.snapshots import SnapshotReceiver, SnapshotSender
 from swarm_consensus.core.log.raft.state import RaftHost, RaftListeners, RaftState
 from swarm_consensus.core.log.raft.status import Drop, RaftStatus, Role
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.transfer import LeaderTransfer
 from swarm_consensus.core.log.raft.voter_manager import VoterManager
 
@@ -68,9 +72,10 @@ class Raft:
         self.host = host
         self._conflicts = ConflictTracker(state, host)
         self._identity = LogIdentity(state, self._conflicts)
-        self._follower = LogFollower(state, host, self._conflicts)
+        self._follower = LogFollower(state, self._conflicts)
         self._snapshot_receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
-        replicator = LogReplicator(state, host)
+        self.tracker = ProgressTracker(state)
+        replicator = LogReplicator(state, host, self.tracker)
         self._replicator = replicator
         self._snapshot_sender = SnapshotSender(state, replicator)
         transfer = LeaderTransfer(state, host, replicator)
@@ -79,10 +84,10 @@ class Raft:
         self._proposals = ProposalTracker(state, host, replicator, transfer)
         self._intake = ProposalIntake(state, replicator, transfer)
         self._changes = Reconfigurer(state, replicator, transfer, host)
-        self._voters = VoterManager(state, replicator, transfer, self._changes, host)
-        self.durability = PeerDurabilityTracker(state, replicator, self._follower)
+        self._voters = VoterManager(state, self.tracker, transfer, self._changes, host)
+        self.durability = PeerDurabilityTracker(state, self.tracker, self._follower)
         self._outsiders = Outsiders(state, random)
-        self._elector = Elector(state, self._outsiders, self._identity, random)
+        self.elector = Elector(state, self._outsiders, self._identity, random)
         self._handlers: dict[type[messages.Message], Callable[[Any], None]] = {
             messages.VoteRequest: self._on_vote_request,
             messages.VoteReply: self._on_vote_reply,
@@ -114,19 +119,20 @@ class Raft:
         replication = (
             self._follower,
             self._snapshot_receiver,
+            self.tracker,
             self._replicator,
             self._snapshot_sender,
         )
         # Durability is first, because it records the progress that replication discards.
-        ending = (self.durability, *replication, *requests, self._outsiders, self._elector)
+        ending = (self.durability, *replication, *requests, self._outsiders, self.elector)
         # The replicator is first, because it appends the entry that membership changes wait for.
         elected = (self._replicator, self._snapshot_receiver, transfer, self._changes, self._voters)
         self._state.listeners = RaftListeners(
             on_role_ending=[part.on_role_ending for part in ending],
-            on_leader_known=[part.on_leader_known for part in (*requests, self._elector)],
+            on_leader_known=[part.on_leader_known for part in (*requests, self.elector)],
             on_elected=[part.on_elected for part in elected],
             on_membership=(
-                self._replicator.track_members,
+                self.tracker.track_members,
                 transfer.abort_if_target_ineligible,
                 # Earlier rounds were confirmed by a different set of voters.
                 self._reads.end_lease,
@@ -151,7 +157,7 @@ class Raft:
                 if state.config.voters_max:
                     self._voters.check_voters()
         else:
-            self._elector.tick()
+            self.elector.tick()
         if self._transfer.target:
             self._transfer.tick()
         if self._proposals.pending:
@@ -178,15 +184,14 @@ class Raft:
         Every tick must still be delivered; this is how many may be batched.
         """
         state = self._state
-        replicator = self._replicator
         if state.dirty or self._proposals.pending or self._reads.pending or self._changes.pending:
             return 1
-        if self._snapshot_sender.due or self._outsiders.waiting or replicator.learners.waiting:
+        if self._snapshot_sender.due or self._outsiders.waiting or self.tracker.learners.waiting:
             return 1
         due = (
-            replicator.heartbeat_at
+            self._replicator.heartbeat_at
             if state.role is _LEADER
-            else state.timer_reset_at + self._elector.timeout
+            else state.timer_reset_at + self.elector.timeout
         )
         if self._transfer.target:
             due = min(due, self._transfer.due)
@@ -213,12 +218,12 @@ class Raft:
 
     def _on_vote_request(self, message: messages.VoteRequest) -> None:
         if not self._outsiders.on_vote_request(message):
-            self._elector.on_vote_request(message)
+            self.elector.on_vote_request(message)
             self.durability.on_vote_request(message)
 
     def _on_vote_reply(self, message: messages.VoteReply) -> None:
         self.durability.on_vote_reply(message)
-        self._elector.on_vote_reply(message)
+        self.elector.on_vote_reply(message)
 
     def _on_append_reply(self, message: messages.AppendReply) -> None:
         # Rejections also carry responses to outsiders.
@@ -237,7 +242,7 @@ class Raft:
 
     def _on_timeout_now(self, message: messages.TimeoutNow) -> None:
         if self._follower.accept_leader(message.term, message.leader, 0):
-            self._elector.on_timeout_now()
+            self.elector.on_timeout_now()
 
     # -- requests -----------------------------------------------------------------------------
 
@@ -353,27 +358,10 @@ class Raft:
         if self._state.role is _LEADER:
             self._replicator.resync(robot)
 
-    def suspect_leader(self, *, has_left: bool) -> None:
-        """
-        Report that `last_leader` seems gone, and repeat that on every tick (election.py).
-
-        :param has_left: whether it has certainly stopped, and so serves no reads from its lease.
-        """
-        self._elector.suspect_leader(has_left)
-
     def add_known_robot(self, robot: str) -> None:
         """Accept messages from a robot that is in neither the configuration nor the log."""
         if robot not in self._state.known_robots:
             self._state.known_robots |= {robot}
-
-    def randomize_next_term(self) -> None:
-        """
-        Report that unreachable robots may have continued from this robot's log.
-
-        The next campaign then uses a term they are unlikely to reach, so that the logs can be
-        distinguished by term.
-        """
-        self._elector.randomize_next_term()
 
     def on_persisted(self, index: int, term: int) -> None:
         """
@@ -386,12 +374,6 @@ class Raft:
     def keep_alive(self) -> Send | None:
         """Return a response for the leader that may be sent during a slow disk write, or None."""
         return self._follower.keep_alive()
-
-    @property
-    def snapshot_bytes(self) -> int:
-        """Return the size of the newest snapshot; 0 if there is none."""
-        snapshot = self._state.log.snapshot
-        return 0 if snapshot is None else len(snapshot.data)
 
     def snapshot(self, index: int, data: bytes, digest: bytes = b'') -> None:
         """
@@ -457,7 +439,7 @@ class Raft:
         state = self._state
         log = self._state.log
         leads = state.role is _LEADER
-        match = {peer.robot: peer.match for peer in self._replicator.followers}
+        match = {peer.robot: peer.match for peer in self.tracker.followers}
         if leads:
             match[state.robot] = log.persisted
         return RaftStatus(
@@ -491,7 +473,7 @@ class Raft:
         """Return whether this robot reaches a quorum, directly or through its leader."""
         state = self._state
         return (
-            self._replicator.is_quorum_active()
+            self.tracker.is_quorum_active()
             if state.role is _LEADER
             else state.has_leader_contact
         )
@@ -515,11 +497,6 @@ class Raft:
     def leader(self) -> str:
         """Leader of the current term; '' if unknown."""
         return self._state.leader
-
-    @property
-    def last_leader(self) -> str:
-        """Like `leader`, but during an election it is still the previous one."""
-        return self._elector.last_leader
 
     @property
     def term(self) -> int:
@@ -561,26 +538,8 @@ class Raft:
         """Live view of the request IDs of this robot's pending proposals."""
         return self._proposals.pending
 
-    @property
-    def followers_without_log(self) -> tuple[str, ...]:
-        """At the leader, the robots that lost their logs and are not yet readmitted."""
-        return tuple(peer.robot for peer in self._replicator.followers if peer.lost)
-
     def transfer_candidates(self, priority_min: int = 0) -> tuple[str, ...]:
         """Return the voters that could take over immediately; () if this is not the leader."""
         candidates = self._transfer.candidates()
         return tuple(peer.robot for peer in candidates if peer.priority >= priority_min)
-
-    def silent_followers(self, ticks: int) -> tuple[str, ...]:
-        """Return the followers that have not responded for `ticks` ticks."""
-        return tuple(
-            peer.robot
-            for peer in self._replicator.followers
-            if self._state.now - peer.heard_at >= ticks
-        )
-
-    @property
-    def followers(self) -> tuple[str, ...]:
-        """All other members if this robot is the leader; otherwise ()."""
-        return self._replicator.names
 

@@ -215,7 +215,7 @@ class ReadTracker:
         begun = self._round_starts
         if not rounds and not begun:
             return
-        confirmed = self._replicator.confirmed_round()
+        confirmed = self._replicator.tracker.confirmed_round(self._replicator.round)
         while begun and begun[0][0] <= confirmed:
             _, started_at = begun.popleft()
             self._lease_until = started_at + self._lease_ticks

@@ -94,6 +94,7 @@ class Reconfigurer:
         self._config = state.config
         self._log = state.log
         self._replicator = replicator
+        self._tracker = replicator.tracker
         self._transfer = transfer
         self._changes: dict[str, _Change] = {}
         self.pending = self._changes.keys()
@@ -235,24 +236,24 @@ class Reconfigurer:
     def _check_voters_available(self, voters: tuple[str, ...]) -> str:
         """Return a readable reason why these voters cannot commit now, or '' if they can."""
         state = self._state
-        replicator = self._replicator
+        tracker = self._tracker
         live = {
             state.robot,
-            *(peer.robot for peer in replicator.followers if replicator.is_live(peer)),
+            *(peer.robot for peer in tracker.followers if tracker.is_live(peer)),
         }
         heard = [voter for voter in voters if voter in live]
         if len(heard) < majority(len(voters)):
             names = ', '.join(heard) or 'none'
             return f'of {len(voters)} voters only these are there to commit anything: {names}'
         for voter in voters:
-            peer = replicator.progress.get(voter)
+            peer = tracker.progress.get(voter)
             if peer is not None and peer.lost and voter not in state.membership.voters:
                 return f'{voter} lost its log and has not caught up as a learner yet'
         return ''
 
     def append_change(self, voters: Iterable[str], learners: Iterable[str]) -> None:
         """Append the first membership of a valid change."""
-        losses = [peer.lost for peer in self._replicator.followers if peer.lost]
+        losses = [peer.lost for peer in self._tracker.followers if peer.lost]
         old = self._state.membership
         new = begin_change(old, voters, learners, losses)
         if self._config.new_log_id:
@@ -280,7 +281,7 @@ class Reconfigurer:
 
     def _without_log(self, robots: Iterable[str]) -> tuple[str, ...]:
         """Return the robots of which no entry is known to be durable."""
-        progress = self._replicator.progress
+        progress = self._tracker.progress
 
         def has_log(robot: str) -> bool:
             if robot == self._state.robot:
@@ -337,10 +338,10 @@ class Reconfigurer:
     def _drop_removed_members(self) -> None:
         """Stop tracking removed members and send them the commit of their removal."""
         state = self._state
-        gone = [name for name in self._replicator.names if name not in state.membership.robots]
+        gone = [name for name in self._tracker.names if name not in state.membership.robots]
         if gone:
             self._replicator.send_heartbeat(tuple(gone), self._log.commit, 0)
-            self._replicator.track_members()
+            self._tracker.track_members()
 
     def step_down_if_removed(self) -> None:
         """Hand over and step down once this leader's removal as a voter is committed."""

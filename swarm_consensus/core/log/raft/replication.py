@@ -29,23 +29,17 @@ from swarm_consensus.core.log.raft.progress import Flow, FollowerProgress
 from swarm_consensus.core.log.raft.quorum import Tally, majority_value, tally, voter_groups
 from swarm_consensus.core.log.raft.state import RaftHost, RaftState
 from swarm_consensus.core.log.raft.status import Drop, Role
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 
 _PROBE = Flow.PROBE
 _REPLICATE = Flow.REPLICATE
 _LEADER = Role.LEADER
 
-# Placeholder for a voter that lost its log; it never acknowledges anything.
-_LOST_VOTER = FollowerProgress('', 1, 0)
-
 
 class LogReplicator:
     """
-    The leader's view of its followers, its heartbeat rounds and its commit index.
+    The leader's appends, its heartbeat rounds and its commit index.
 
-    :ivar progress: progress by follower name; empty unless leading. A removed robot stays until the
-        change is committed, so that it learns of its removal. `followers` and `names` are its
-        values and keys.
-    :ivar learners: send schedule of the learners.
     :ivar term_start: index of the term's first entry; 0 unless leading. Once it is committed, all
         commits of older terms are known.
     :ivar uncommitted_bytes: size in bytes of the entries after the commit index, while leading.
@@ -53,14 +47,13 @@ class LogReplicator:
     :ivar heartbeat_due: whether a periodic round is due, whose responses reveal losses;
         `heartbeat_at` is the tick of the next one.
     :ivar _round_wanted: whether a heartbeat round is due, periodic or not.
-    :ivar _voter_groups: voter progress, grouped by joint half. None represents the leader, whose
-        match is its own persisted index.
     :ivar _send_queue: queue for messages to followers: `send_now`, or `send_after` until the term
         is known to be durable.
     :ivar _appends_due: whether entries, probes or a commit index are waiting to be sent.
     """
 
-    def __init__(self, state: RaftState, host: RaftHost) -> None:
+    def __init__(self, state: RaftState, host: RaftHost, tracker: ProgressTracker) -> None:
+        self.tracker = tracker
         self._state = state
         self._config = state.config
         self._log = state.log
@@ -75,14 +68,9 @@ class LogReplicator:
         self.on_role_ending()
 
     def on_role_ending(self) -> None:
-        """Forget the followers and the rounds."""
-        self.progress: dict[str, FollowerProgress] = {}
-        self.followers: tuple[FollowerProgress, ...] = ()
-        self.names: tuple[str, ...] = ()
-        self._voter_groups: tuple[tuple[FollowerProgress | None, ...], ...] = ()
+        """Forget the rounds."""
         self.term_start = 0
         self.round = 0
-        self.learners = Learners(self._config)
         self._round_wanted = False
         self.heartbeat_due = False
         self._appends_due = False
@@ -91,7 +79,7 @@ class LogReplicator:
         """Start tracking the followers, and append the term's first entry."""
         state = self._state
         log = self._log
-        self.track_members()
+        self.tracker.track_members()
         self.heartbeat_at = state.now + self._config.heartbeat_ticks
         self.uncommitted_bytes = _size(log.slice(log.commit + 1, log.last_index))
         if self._config.new_log_id and not log.last_index:
@@ -114,44 +102,17 @@ class LogReplicator:
 
     # -- leading ------------------------------------------------------------------------------
 
-    def track_members(self) -> None:
-        """At the leader, track the progress of all other members; new ones start from scratch."""
-        state = self._state
-        if state.role is not _LEADER:
-            return
-        committed = state.memberships.at(self._log.commit)
-        names = dict.fromkeys(state.membership.robots + committed.robots)
-        names.pop(state.robot, None)
-        next_index = self._log.last_index + 1
-        known = self.progress
-        self.progress = {
-            name: known.get(name) or FollowerProgress(name, next_index, state.now) for name in names
-        }
-        self.followers = tuple(self.progress.values())
-        self.names = tuple(names)
-        learners = state.membership.learners
-        self.learners.names = frozenset(learners).difference(state.membership.outgoing)
-        self._group_voters()
-
-    def timeout_ticks(self, peer: FollowerProgress) -> int:
-        """Return the ticks of silence after which a follower counts as absent."""
-        return self._config.election_ticks * (PATIENCE if peer.robot in self.learners.names else 1)
-
-    def is_live(self, peer: FollowerProgress) -> bool:
-        """Return whether a follower responds and has not lost its log."""
-        return self._state.now - peer.heard_at < self.timeout_ticks(peer) and not peer.lost
-
     def skip_batching(self, robot: str) -> None:
         """Record that a robot is waiting for committed entries."""
-        if robot in self.learners.names:
-            self.learners.skip_batching(robot, self._state.now)
+        if robot in self.tracker.learners.names:
+            self.tracker.learners.skip_batching(robot, self._state.now)
             self._appends_due = True
             self._state.dirty = True
 
     def resync(self, robot: str) -> None:
         """Resend a follower's missing entries; for the leader, start a round to reveal losses."""
         state = self._state
-        peer = self.progress.get(robot)
+        peer = self.tracker.progress.get(robot)
         if robot == state.robot:
             self._round_wanted = True
             self.heartbeat_due = True
@@ -172,18 +133,6 @@ class LogReplicator:
         """Start a heartbeat round in the current flush, and return its number."""
         self._round_wanted = True
         return self.round + 1
-
-    def _group_voters(self) -> None:
-        self._voter_groups = tuple(
-            tuple(self._voter_progress(voter) for voter in half)
-            for half in voter_groups(self._state.membership)
-        )
-
-    def _voter_progress(self, voter: str) -> FollowerProgress | None:
-        if voter == self._state.robot:
-            return None
-        peer = self.progress[voter]
-        return _LOST_VOTER if peer.lost else peer
 
     def append(self, kind: EntryKind, data: bytes) -> int:
         """Append an entry of this term and return its index."""
@@ -211,13 +160,13 @@ class LogReplicator:
     def tick(self) -> None:
         """Schedule a heartbeat round when one is due, or step down without a quorum."""
         state = self._state
-        if self.learners.waiting:
-            self.learners.waiting = False
+        if self.tracker.learners.waiting:
+            self.tracker.learners.waiting = False
             self._appends_due = True
             state.dirty = True
         if state.now < self.heartbeat_at:
             return
-        if not self.is_quorum_active(self._config.grace_ticks):
+        if not self.tracker.is_quorum_active(self._config.grace_ticks):
             # CheckQuorum: a leader that cannot commit must step down (thesis 6.2).
             state.become_follower(state.term)
             return
@@ -226,42 +175,13 @@ class LogReplicator:
         self.heartbeat_due = True
         state.dirty = True
 
-    def is_quorum_active(self, grace_ticks: int = 0) -> bool:
-        """Return whether a quorum, including this robot, responded within the election timeout."""
-        state = self._state
-        since = state.now - self._config.election_ticks - grace_ticks
-        for group in self._voter_groups:
-            # Voters that were heard, less those that were not. The status asks this on every tick.
-            surplus = 0
-            for peer in group:
-                is_heard = peer is None or (peer.heard_at > since and peer is not _LOST_VOTER)
-                surplus += 1 if is_heard else -1
-            if surplus <= 0:
-                return False
-        return True
-
-    def confirmed_round(self) -> int:
-        """Return the latest heartbeat round that a majority of each half has answered."""
-        own = self.round
-        return min(
-            majority_value([own if peer is None else peer.round for peer in half])
-            for half in self._voter_groups
-        )
-
     def _advance_commit(self) -> None:
         """Commit up to the index durable on a quorum, if it is of this term (thesis 3.6.2)."""
         log = self._log
-        own = log.persisted
-        index = NUMBER_MAX
-        for group in self._voter_groups:
-            half = sorted([own if peer is None else peer.match for peer in group])[
-                (len(group) - 1) // 2
-            ]
-            if half < index:
-                index = half
+        index = self.tracker.quorum_match()
         # Terms never decrease, so all entries from term_start on are of this term.
         if index > log.commit and index >= self.term_start:
-            if self.learners.names:
+            if self.tracker.learners.names:
                 self._appends_due = True
             entries = self._state.commit_to(index)
             self.uncommitted_bytes -= _size(entries)
@@ -281,7 +201,7 @@ class LogReplicator:
 
     def flush_appends(self) -> list[FollowerProgress]:
         """Send the pending appends; return the followers that need a snapshot instead."""
-        if self.heartbeat_due and self.learners.names:
+        if self.heartbeat_due and self.tracker.learners.names:
             self._send_learner_heartbeats()
         if self._appends_due and not self._host.appends_paused:
             self._appends_due = False
@@ -300,13 +220,13 @@ class LogReplicator:
         commit = self._log.commit
         behind = [
             peer
-            for peer in self.followers
+            for peer in self.tracker.followers
             if peer.sent_commit < commit
             and peer.flow is _REPLICATE
             and peer.sent_commit < peer.next - 1
         ]
         if behind:
-            self.send_heartbeat(self.recipients(behind), commit, 0)
+            self.send_heartbeat(self.tracker.recipients(behind), commit, 0)
             for peer in behind:
                 peer.sent_commit = commit
         return False
@@ -321,7 +241,8 @@ class LogReplicator:
         """Send the upcoming round's heartbeats to the learners."""
         lossy = self._host.lossy
         now = self._state.now
-        groups = self.learners.due_heartbeats(self.followers, self._log.commit, lossy, now)
+        tracker = self.tracker
+        groups = tracker.learners.due_heartbeats(tracker.followers, self._log.commit, lossy, now)
         for (commit, ask), names in groups.items():
             self.send_heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
 
@@ -329,9 +250,10 @@ class LogReplicator:
         """Send a heartbeat that requires a response and carries the commit index."""
         self.round += 1
         commit = self._log.commit
-        asked = [peer for peer in self.followers if peer.robot not in self.learners.names]
+        tracker = self.tracker
+        asked = [peer for peer in tracker.followers if peer.robot not in tracker.learners.names]
         if asked:
-            self.send_heartbeat(self.recipients(asked), commit, self.round)
+            self.send_heartbeat(tracker.recipients(asked), commit, self.round)
         for peer in asked:
             peer.sent_commit = commit
         if self.heartbeat_due:
@@ -340,7 +262,7 @@ class LogReplicator:
 
     def _mark_send_positions(self, round_: int) -> None:
         """Record the send positions, so that responses to this round reveal losses."""
-        for peer in self.followers:
+        for peer in self.tracker.followers:
             if not self._has_queued_messages(peer):
                 peer.mark_send_position(round_)
 
@@ -350,23 +272,17 @@ class LogReplicator:
         paused = self._host.chunks_paused if snapshot else self._host.appends_paused
         return paused or self._host.in_transit(peer.robot, snapshot)
 
-    def recipients(self, group: list[FollowerProgress]) -> tuple[str, ...]:
-        """Return the names of a group of followers."""
-        if len(group) == len(self.followers):
-            return self.names
-        return tuple([peer.robot for peer in group])
-
     def _send_appends(self) -> list[FollowerProgress]:
         """Send appends to the followers; those with the same next index share a message."""
         base = self._log.base_index
         window = self._config.inflight_appends_max
-        learners = self.learners
+        learners = self.tracker.learners
         commit = self._log.commit
         if learners.names:
             learners.release_batch(commit, self._state.now)
         # Followers grouped by the first and last entry that they may receive.
         groups: dict[tuple[int, int], list[FollowerProgress]] = {}
-        for peer in self.followers:
+        for peer in self.tracker.followers:
             last = self._log.last_index
             if peer.flow is _REPLICATE:
                 if peer.robot in learners.names:
@@ -411,7 +327,7 @@ class LogReplicator:
             log_id=state.log_id,
             is_founded=state.is_founded,
         )
-        self._send_queue.append(Send(self.recipients(group), message))
+        self._send_queue.append(Send(self.tracker.recipients(group), message))
         end = first - 1 + len(entries)
         for peer in group:
             peer.on_append_sent(end, log.commit)
@@ -420,28 +336,10 @@ class LogReplicator:
 
     # -- responses ---------------------------------------------------------------------------------
 
-    def validate_response(self, term: int, follower: str, index: int) -> FollowerProgress | None:
-        """Return the follower's progress if its response is valid; otherwise count a drop."""
-        state = self._state
-        peer = self.progress.get(follower)
-        if peer is not None and term == state.term:
-            if 0 <= index <= self._log.last_index:
-                peer.heard_at = state.now
-                return peer
-            state.count_drop(Drop.OUT_OF_RANGE)
-            return None
-        if not state.is_peer(follower) or not state.is_valid_term(term):
-            return None
-        if term > state.term:
-            state.become_follower(term)
-        else:
-            state.count_drop(Drop.STALE if term < state.term else Drop.UNASKED)
-        return None
-
     def on_append_reply(self, message: AppendReply) -> None:
         """Update a follower's progress after it accepted or rejected an append."""
         index = message.index
-        peer = self.validate_response(message.term, message.follower, index)
+        peer = self.tracker.validate_response(message.term, message.follower, index)
         if peer is None:
             return
         if message.lost != peer.lost and not self._update_loss_token(peer, message.lost):
@@ -483,7 +381,7 @@ class LogReplicator:
         else:
             state.count_drop(Drop.STALE)
             return False
-        self._group_voters()
+        self.tracker.group_voters()
         return True
 
     def _advance_match(self, peer: FollowerProgress, index: int) -> None:
@@ -501,7 +399,7 @@ class LogReplicator:
     def on_heartbeat_reply(self, message: HeartbeatReply) -> bool:
         """Update a follower's progress and detect losses; return whether the response is valid."""
         state = self._state
-        peer = self.validate_response(message.term, message.follower, message.match)
+        peer = self.tracker.validate_response(message.term, message.follower, message.match)
         if peer is None:
             return False
         if not 0 <= message.round <= self.round or not 0 <= message.priority <= NUMBER_MAX:
@@ -529,7 +427,7 @@ class LogReplicator:
 
     def _reports_gap(self, peer: FollowerProgress, match: int) -> bool:
         """Return whether a learner's unsolicited response shows that appends were lost."""
-        if peer.robot not in self.learners.names or peer.flow is not _REPLICATE:
+        if peer.robot not in self.tracker.learners.names or peer.flow is not _REPLICATE:
             return False
         return 0 < match == peer.match < peer.next - 1 and not self._has_queued_messages(peer)
 

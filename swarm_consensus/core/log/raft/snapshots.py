@@ -45,6 +45,7 @@ class SnapshotSender:
         self._config = state.config
         self._log = state.log
         self._replicator = replicator
+        self._tracker = replicator.tracker
         self._digests: dict[int, bytes] = {}
         self.on_role_ending()
 
@@ -100,7 +101,7 @@ class SnapshotSender:
         first = index + 1 - trailing
         source = self._source
         if source is None or not any(
-            self._is_receiving(peer) for peer in self._replicator.followers
+            self._is_receiving(peer) for peer in self._tracker.followers
         ):
             return first
         # Keep the entries after the snapshot being sent, or its receivers would need another one.
@@ -154,7 +155,7 @@ class SnapshotSender:
             return
         self._flush_due = False
         receivers = []
-        for peer in self._replicator.followers:
+        for peer in self._tracker.followers:
             if peer.flow is Flow.SNAPSHOT:
                 receivers.append(peer)
             else:
@@ -196,7 +197,7 @@ class SnapshotSender:
             log_id=self._state.log_id,
             is_founded=self._state.is_founded,
         )
-        self._replicator.send(self._replicator.recipients(group), chunk)
+        self._replicator.send(self._tracker.recipients(group), chunk)
         for peer in group:
             if peer.outgoing is not None:
                 peer.outgoing.on_chunk_sent(len(data))
@@ -204,7 +205,7 @@ class SnapshotSender:
     def on_reply(self, message: SnapshotReply) -> None:
         """Record how much of the snapshot a follower has."""
         state = self._state
-        peer = self._replicator.validate_response(message.term, message.follower, message.index)
+        peer = self._tracker.validate_response(message.term, message.follower, message.index)
         if peer is None:
             return
         outgoing = peer.outgoing

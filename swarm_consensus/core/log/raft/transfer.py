@@ -49,6 +49,7 @@ class LeaderTransfer:
         self._log = state.log
         self._host = host
         self._replicator = replicator
+        self._tracker = replicator.tracker
         self.target = ''
         self.active = False
         self.timeout_now_sent = False
@@ -100,7 +101,7 @@ class LeaderTransfer:
 
     def _can_lead(self, target: str) -> bool:
         """Return whether a robot is a voter that has not lost its log."""
-        peer = self._replicator.progress.get(target)
+        peer = self._tracker.progress.get(target)
         return any(target in half for half in voter_groups(self._state.membership)) and not (
             peer and peer.lost
         )
@@ -126,7 +127,7 @@ class LeaderTransfer:
 
     def _active_voters(self) -> list[FollowerProgress]:
         since = self._state.now - self._config.election_ticks
-        followers = self._replicator.followers
+        followers = self._tracker.followers
         return [peer for peer in followers if peer.heard_at > since and self._can_lead(peer.robot)]
 
     def candidates(self) -> list[FollowerProgress]:
@@ -182,7 +183,7 @@ class LeaderTransfer:
     def flush(self) -> None:
         """Send TimeoutNow to the target once its log has caught up."""
         state = self._state
-        peer = self._replicator.progress.get(self.target)
+        peer = self._tracker.progress.get(self.target)
         if peer is None or (peer.match < self._log.last_index and not self._is_resigning):
             return
         if state.now - self._timeout_now_at >= self._config.heartbeat_ticks:

@@ -31,7 +31,7 @@ from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.progress import Flow, FollowerProgress
 from swarm_consensus.core.log.raft.quorum import majority
 from swarm_consensus.core.log.raft.reconfiguration import Reconfigurer
-from swarm_consensus.core.log.raft.replication import LogReplicator
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.state import RaftHost, RaftState
 from swarm_consensus.core.log.raft.transfer import LeaderTransfer
 
@@ -182,7 +182,7 @@ class VoterManager:
     def __init__(
         self,
         state: RaftState,
-        replicator: LogReplicator,
+        tracker: ProgressTracker,
         transfer: LeaderTransfer,
         changes: Reconfigurer,
         host: RaftHost,
@@ -191,7 +191,7 @@ class VoterManager:
         self._state = state
         self._config = state.config
         self._log = state.log
-        self._replicator = replicator
+        self._tracker = tracker
         self._transfer = transfer
         self._changes = changes
         self._change_at = 0
@@ -210,8 +210,8 @@ class VoterManager:
         """Update the members' health and start a change if one is needed and possible."""
         state = self._state
         ticks = self._config.election_ticks
-        for peer in self._replicator.followers:
-            if state.now - peer.heard_at > self._replicator.timeout_ticks(peer):
+        for peer in self._tracker.followers:
+            if state.now - peer.heard_at > self._tracker.timeout_ticks(peer):
                 peer.steady_since = state.now
         if state.now >= self._sample_at:
             self._old_commit = self._next_commit
@@ -221,7 +221,7 @@ class VoterManager:
             return
         if not self._may_need_change():
             return
-        healths = {peer.robot: self._member_health(peer) for peer in self._replicator.followers}
+        healths = {peer.robot: self._member_health(peer) for peer in self._tracker.followers}
         healths[state.robot] = Health(
             state.robot,
             priority=self._config.priority,
@@ -246,12 +246,12 @@ class VoterManager:
         membership = self._state.membership
         if membership.learners or len(membership.voters) > self._config.voters_max:
             return True
-        return any(peer.lost for peer in self._replicator.followers)
+        return any(peer.lost for peer in self._tracker.followers)
 
     def _member_health(self, peer: FollowerProgress) -> Health:
         state = self._state
         config = self._config
-        live = self._replicator.is_live(peer)
+        live = self._tracker.is_live(peer)
         steady_ticks = state.now - peer.steady_since
         leaving = peer.robot in self._host.leaving
         level = peer.flow is Flow.REPLICATE and peer.match >= self._old_commit

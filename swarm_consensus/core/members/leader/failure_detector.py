@@ -74,7 +74,7 @@ class LeaderFailureDetector(Feature):
         """Probe a silent leader, and suspect it if it does not answer or has left."""
         if self._outage is not None:
             self._check_outage_end(self._outage, now_ns)
-        leader = self._raft.last_leader
+        leader = self._raft.elector.last_leader
         silence_ns, incarnation = self._members.silence(leader, now_ns)
         has_left = leader in self._members.left and self._members.has_certainly_left(leader)
         is_overdue = self._is_adaptive and silence_ns >= self._overdue_ns
@@ -83,7 +83,7 @@ class LeaderFailureDetector(Feature):
         if self._core.log_writer.paused_by_full_disk:
             return
         if has_left:
-            self._raft.suspect_leader(has_left=True)
+            self._raft.elector.suspect_leader(has_left=True)
         elif not self._may_hold_lease(leader):
             if self._outage is None or self._outage.leader != leader:
                 self._outage = _Outage(leader, incarnation, heard_ns=now_ns - silence_ns)
@@ -93,7 +93,7 @@ class LeaderFailureDetector(Feature):
         """Return the number of ticks until the leader's heartbeat is overdue."""
         if self._outage is not None:
             return 1
-        leader = self._raft.last_leader
+        leader = self._raft.elector.last_leader
         has_left = leader in self._members.left and self._members.has_certainly_left(leader)
         if leader == self._robot or not (has_left or self._is_adaptive):
             return NEVER
@@ -112,7 +112,7 @@ class LeaderFailureDetector(Feature):
         if not core.sender.links.repair.is_allowed(now_ns):
             return
         if outage.probes >= self._probes_needed(outage.leader, now_ns):
-            self._raft.suspect_leader(has_left=False)
+            self._raft.elector.suspect_leader(has_left=False)
         outage.probes += 1
         core.sender.offer(Resync(0), (outage.leader,), PROBE_KEY)
 

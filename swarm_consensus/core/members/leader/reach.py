@@ -159,7 +159,7 @@ class LeaderReachability:
         survey = self._survey
         if survey is not None and message.number == survey.number and isinstance(message, Ack):
             reached = survey.reached.get(sender)
-            if reached is not None and message.robot in self._raft.followers:
+            if reached is not None and message.robot in self._raft.tracker.names:
                 reached[message.robot] = None
         return True
 
@@ -167,7 +167,7 @@ class LeaderReachability:
 
     def _unreachable_followers(self) -> list[str]:
         """Return the live robots that do not reply to this leader."""
-        silent = self._raft.silent_followers(self._silent_ticks)
+        silent = self._raft.tracker.silent_followers(self._silent_ticks)
         alive = self._members.alive(self._now_ns) if silent else ()
         return [robot for robot in silent if robot in alive]
 
@@ -212,7 +212,7 @@ class LeaderReachability:
         """Have each voter ping the robots it has not reached, starting with the missed ones."""
         survey.rounds += 1
         for voter, reached in survey.reached.items():
-            wanted = self._raft.followers if reached or not survey.missed else survey.missed
+            wanted = self._raft.tracker.names if reached or not survey.missed else survey.missed
             names = [name for name in wanted if name != voter and name not in reached]
             for first in range(0, len(names), names_max):
                 survey.unsent.append((voter, tuple(names[first : first + names_max])))
@@ -221,7 +221,7 @@ class LeaderReachability:
         """Evaluate the replies, or ask again for the missing ones."""
         raft = self._raft
         missed = [robot for robot in self._unreachable_followers() if robot in survey.missed]
-        heard = len(raft.followers) - len(raft.silent_followers(self._silent_ticks))
+        heard = len(raft.tracker.names) - len(raft.tracker.silent_followers(self._silent_ticks))
         best = self._best_connected_voter(survey, heard + 1 if survey.missed else heard)
         is_exhausted = survey.rounds == ROUNDS_MAX and not survey.unsent
         if (survey.missed and not missed) or (not best and is_exhausted):

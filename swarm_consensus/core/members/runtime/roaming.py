@@ -65,7 +65,7 @@ class Roaming(Feature):
         # A full channel can silence all learners at once, and their repeats would add to it.
         urgent = not core.sender.overlay.large
         core.sender.offer(Resync(silence_ns // MILLISECOND), tuple(sorted(peers)), urgent=urgent)
-        for peer in sorted(peers.union(core.raft.followers)):
+        for peer in sorted(peers.union(core.raft.tracker.names)):
             core.sender.links.retry(peer)
         core.raft.resync(robot)
         self._resend_missed(robot, silence_ns)

@@ -232,10 +232,10 @@ def test_large_state_is_compacted_sent_and_backed_up_while_the_log_goes_on() -> 
     while swarm.state().index < 50:
         change(swarm, Put(f'key/{swarm.state().index}', bytes(32_000)))
     assert swarm.propose('sign').status.answered
-    assert raft.snapshot_bytes < snapshot_taker.PART_BYTES
+    assert len(raft._state.log.snapshot.data) < snapshot_taker.PART_BYTES
     swarm.put(swarm.first_leader, BackupRequest(1, True, SECOND))
     swarm.run(0.5)
-    assert raft.snapshot_bytes > 2 * snapshot_taker.PART_BYTES
+    assert len(raft._state.log.snapshot.data) > 2 * snapshot_taker.PART_BYTES
     (backup,) = [each for each in swarm.outputs if isinstance(each, BackupResponse)]
     swarm.world.start(swarm.followers[0])
     swarm.run(3)

@@ -288,8 +288,8 @@ class Cluster:
 
     def suspect(self, name: str) -> None:
         """Let a robot suspect its leader."""
-        leader = self.robots.get(self[name].last_leader)
-        self[name].suspect_leader(has_left=leader is not None and not leader.alive)
+        leader = self.robots.get(self[name].elector.last_leader)
+        self[name].elector.suspect_leader(has_left=leader is not None and not leader.alive)
         self.carry_out(name)
 
     def change(

@@ -35,6 +35,7 @@ from swarm_consensus.core.log.raft.raft import Raft
 from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.snapshots import SnapshotSender
 from swarm_consensus.core.log.raft.state import RaftState
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.status import Role
 
 SEEDS_MAX = 500
@@ -60,13 +61,13 @@ def committed_while_the_place_went_to_another(monkeypatch: pytest.MonkeyPatch) -
 
 
 def learners_count_for_commits(monkeypatch: pytest.MonkeyPatch) -> None:
-    original = LogReplicator.track_members
+    original = ProgressTracker.track_members
 
-    def follow_all(replicator: LogReplicator) -> None:
-        original(replicator)
-        replicator._voter_groups = ((None, *replicator.followers),)
+    def follow_all(tracker: ProgressTracker) -> None:
+        original(tracker)
+        tracker._voter_groups = ((None, *tracker.followers),)
 
-    monkeypatch.setattr(LogReplicator, 'track_members', follow_all)
+    monkeypatch.setattr(ProgressTracker, 'track_members', follow_all)
 
 
 def what_a_voter_asks_never_falls(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -173,7 +174,7 @@ def a_membership_counts_once_it_is_committed(monkeypatch: pytest.MonkeyPatch) ->
         def fall_back() -> None:
             state.membership = state.memberships.at(state.log.commit)
             if state.role is Role.LEADER:
-                raft._replicator._group_voters()
+                raft.tracker.group_voters()
 
         on_membership = (*state.listeners.on_membership, fall_back)
         state.listeners = replace(state.listeners, on_membership=on_membership)

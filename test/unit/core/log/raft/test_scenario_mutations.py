@@ -10,7 +10,7 @@ from scenario_text import ScenarioFailure
 from swarm_testing import raft_bugs
 from swarm_testing.raft_bugs import Mutation
 
-from swarm_consensus.core.log.raft import election, quorum, reconfiguration, replication
+from swarm_consensus.core.log.raft import election, quorum, reconfiguration, tracker
 from swarm_consensus.core.log.raft.chunks import IncomingSnapshot
 from swarm_consensus.core.log.raft.election import Elector
 from swarm_consensus.core.log.raft.entry import Membership
@@ -24,11 +24,12 @@ from swarm_consensus.core.log.raft.reconfiguration import Reconfigurer
 from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.snapshots import SnapshotSender
 from swarm_consensus.core.log.raft.state import RaftState
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.transfer import LeaderTransfer
 
 
 def no_check_of_the_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LogReplicator, 'is_quorum_active', lambda *_: True)
+    monkeypatch.setattr(ProgressTracker, 'is_quorum_active', lambda *_: True)
 
 
 def a_heard_leader_does_not_matter(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -151,12 +152,12 @@ def pieces_that_come_early_are_dropped(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def the_new_half_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in (quorum, replication, election):
+    for module in (quorum, tracker, election):
         monkeypatch.setattr(module, 'voter_groups', lambda membership: (membership.voters,))
 
 
 def the_old_half_is_enough(monkeypatch: pytest.MonkeyPatch) -> None:
-    for module in (quorum, replication, election):
+    for module in (quorum, tracker, election):
         monkeypatch.setattr(
             module, 'voter_groups', lambda membership: (membership.outgoing or membership.voters,)
         )
