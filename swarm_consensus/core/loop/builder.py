@@ -109,7 +109,8 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
 
     releases = OtherReleases(config.swarm, base.guard.signed_by_member)
     voter_changes = VoterChanges(core)
-    placement = LeaderPlacement(core)
+    reach = LeaderReachability(core)
+    placement = LeaderPlacement(core, reach)
     transfers = LeadershipTransfers(core, placement.on_chosen)
     roaming = Roaming(core, evidence, agreed)
     usual_voters = UsualVoters(core, features.with_hook('put_reserved'))
@@ -119,14 +120,6 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
     detector = LeaderFailureDetector(core, may_hold_lease=profiles.may_differ_in_leases)
     features.add(MEMBERSHIP_ORDER, detector, placement, DifferingLogs(core))
 
-    reach = LeaderReachability(
-        config,
-        core.raft,
-        core.members,
-        base.nonce,
-        core.sender.offer,
-        is_crowded=lambda: core.sender.overlay.is_crowded,
-    )
     history = BootHistory(
         config.robot, base.nonce, options.incarnation, options.before, base.restored
     )

@@ -59,6 +59,7 @@ class Raft:
     :param random: source of election timeouts and read numbers. Its sequence must differ between
         robots and between boots.
     :param host: the caller's callbacks.
+    :ivar pending_proposals: live view of the request IDs of this robot's pending proposals.
     :raises InvariantError: `restored` has gaps or decreasing terms.
     :raises ConfigError: the restored snapshot is larger than snapshot_bytes_max.
     """
@@ -75,13 +76,12 @@ class Raft:
         self._follower = LogFollower(state, self._conflicts)
         self._snapshot_receiver = SnapshotReceiver(state, host, self._follower, self._conflicts)
         self.tracker = ProgressTracker(state)
-        replicator = LogReplicator(state, host, self.tracker)
-        self._replicator = replicator
+        self._replicator = replicator = LogReplicator(state, host, self.tracker)
         self._snapshot_sender = SnapshotSender(state, replicator)
-        transfer = LeaderTransfer(state, host, replicator)
-        self._transfer = transfer
+        self.transfer = transfer = LeaderTransfer(state, host, replicator)
         self._reads = ReadTracker(state, replicator, transfer, random)
         self._proposals = ProposalTracker(state, host, replicator, transfer)
+        self.pending_proposals = self._proposals.pending
         self._intake = ProposalIntake(state, replicator, transfer)
         self._changes = Reconfigurer(state, replicator, transfer, host)
         self._voters = VoterManager(state, self.tracker, transfer, self._changes, host)
@@ -113,18 +113,13 @@ class Raft:
 
     def _connect_listeners(self) -> None:
         """Connect the components to the events of the shared state, in calling order."""
-        transfer = self._transfer
+        transfer = self.transfer
         proposals = self._proposals
         requests = (transfer, self._reads, proposals, self._changes)
-        replication = (
-            self._follower,
-            self._snapshot_receiver,
-            self.tracker,
-            self._replicator,
-            self._snapshot_sender,
-        )
+        receiving = (self._follower, self._snapshot_receiver)
+        sending = (self.tracker, self._replicator, self._snapshot_sender)
         # Durability is first, because it records the progress that replication discards.
-        ending = (self.durability, *replication, *requests, self._outsiders, self.elector)
+        ending = (self.durability, *receiving, *sending, *requests, self._outsiders, self.elector)
         # The replicator is first, because it appends the entry that membership changes wait for.
         elected = (self._replicator, self._snapshot_receiver, transfer, self._changes, self._voters)
         self._state.listeners = RaftListeners(
@@ -153,13 +148,13 @@ class Raft:
             self._snapshot_sender.tick()
             # Check only at heartbeats, when followers report their state and traffic is due anyway.
             if self._replicator.heartbeat_due:
-                self._transfer.transfer_by_priority()
+                self.transfer.transfer_by_priority()
                 if state.config.voters_max:
                     self._voters.check_voters()
         else:
             self.elector.tick()
-        if self._transfer.target:
-            self._transfer.tick()
+        if self.transfer.target:
+            self.transfer.tick()
         if self._proposals.pending:
             self._proposals.tick()
         if self._reads.pending:
@@ -193,8 +188,8 @@ class Raft:
             if state.role is _LEADER
             else state.timer_reset_at + self.elector.timeout
         )
-        if self._transfer.target:
-            due = min(due, self._transfer.due)
+        if self.transfer.target:
+            due = min(due, self.transfer.due)
         return max(1, due - state.now)
 
     # -- messages -----------------------------------------------------------------------------
@@ -231,14 +226,14 @@ class Raft:
             return
         self._replicator.on_append_reply(message)
         if message.lost:
-            self._transfer.abort_if_target_ineligible()
+            self.transfer.abort_if_target_ineligible()
 
     def _on_heartbeat_reply(self, message: messages.HeartbeatReply) -> None:
         if self._replicator.on_heartbeat_reply(message):
             self._reads.on_round_answered()
         self._snapshot_sender.on_heartbeat_reply()
         if message.lost:
-            self._transfer.abort_if_target_ineligible()
+            self.transfer.abort_if_target_ineligible()
 
     def _on_timeout_now(self, message: messages.TimeoutNow) -> None:
         if self._follower.accept_leader(message.term, message.leader, 0):
@@ -274,27 +269,6 @@ class Raft:
         :param deadline_ticks: ticks until the read is refused; 0 uses config.proposal_ticks.
         """
         self._reads.start(request_id, self._request_deadline_tick(deadline_ticks))
-
-    def resign(self) -> None:
-        """
-        Ask the best voter to campaign now, because this leader stops after the next batch.
-
-        Unlike a transfer, this does not wait until the voter has acknowledged the whole log.
-        """
-        self._transfer.resign()
-
-    def transfer_leadership(self, target: str = '') -> None:
-        """
-        Transfer leadership (leader only); a TransferResult follows.
-
-        Meanwhile, proposals wait at their origin. The transfer takes at most election_ticks, or one
-        round trip if the target is reachable and caught up.
-
-        :param target: a voter, or '' for the reachable voter with the longest log. During a
-            transfer, this robot's name cancels it, and '' or the same target has no effect. A
-            target with lower priority than another voter later hands over again (config.priority).
-        """
-        self._transfer.request(target)
 
     def change_membership(
         self,
@@ -376,20 +350,7 @@ class Raft:
         return self._follower.keep_alive()
 
     def snapshot(self, index: int, data: bytes, digest: bytes = b'') -> None:
-        """
-        Provide a snapshot of the state at `index`, so that the log can be compacted.
-
-        The next batch persists it; until then the stored log remains. The caller chooses when to
-        take snapshots. The call has no effect at the current snapshot's index, or at an older one
-        while a leader's snapshot awaits delivery.
-
-        :param index: index of an entry delivered as committed, or of an installed snapshot.
-        :param data: the state; must be byte-identical on all robots at this index.
-        :param digest: `digest_of(data)` if it is known; otherwise a transfer computes it.
-        :raises InvariantError: `index` has not been delivered, or is older than the current
-            snapshot.
-        :raises ConfigError: `data` is larger than snapshot_bytes_max; nothing was changed.
-        """
+        """Compact the log, given the state at `index`; see `SnapshotSender.compact`."""
         self._snapshot_sender.compact(index, data, digest)
 
     # -- effects ------------------------------------------------------------------------------
@@ -427,8 +388,8 @@ class Raft:
             self._snapshot_sender.start(compacted)
         if self._replicator.flush_heartbeats():
             self._reads.on_round_started()
-        if self._transfer.active:
-            self._transfer.flush()
+        if self.transfer.active:
+            self.transfer.flush()
         self._changes.step_down_if_removed()
         self._snapshot_sender.flush()
 
@@ -459,7 +420,7 @@ class Raft:
             match=match,
             proposals=len(self._proposals.pending),
             reads=len(self._reads.pending),
-            transfer=self._transfer.target if self._transfer.active else '',
+            transfer=self.transfer.target if self.transfer.active else '',
             drops=dict(state.drops),
             changing=leads and bool(self._changes.pending_index) or state.membership.joint,
             lost=state.lost,
@@ -532,14 +493,4 @@ class Raft:
     def excluded_by(self) -> str:
         """A robot that holds a log excluding this robot, or '' if there is none."""
         return self._outsiders.excluded_by
-
-    @property
-    def pending_proposals(self) -> KeysView[str]:
-        """Live view of the request IDs of this robot's pending proposals."""
-        return self._proposals.pending
-
-    def transfer_candidates(self, priority_min: int = 0) -> tuple[str, ...]:
-        """Return the voters that could take over immediately; () if this is not the leader."""
-        candidates = self._transfer.candidates()
-        return tuple(peer.robot for peer in candidates if peer.priority >= priority_min)
 

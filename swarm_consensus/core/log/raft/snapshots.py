@@ -66,7 +66,20 @@ class SnapshotSender:
     # -- local snapshots ---------------------------------------------------------------------------
 
     def compact(self, index: int, data: bytes, digest: bytes) -> None:
-        """Replace the log up to `index` with the state at that entry."""
+        """
+        Replace the log up to `index` with the state at that entry.
+
+        The next batch persists it; until then the stored log remains. The caller chooses when to
+        take snapshots. The call has no effect at the current snapshot's index, or at an older one
+        while a leader's snapshot awaits delivery.
+
+        :param index: index of an entry delivered as committed, or of an installed snapshot.
+        :param data: the state; must be byte-identical on all robots at this index.
+        :param digest: `digest_of(data)` if it is known; otherwise a transfer computes it.
+        :raises InvariantError: `index` has not been delivered, or is older than the current
+            snapshot.
+        :raises ConfigError: `data` is larger than snapshot_bytes_max; nothing was changed.
+        """
         state = self._state
         log = self._log
         self.check_size(len(data))

@@ -46,7 +46,7 @@ class RaftHost:
     :ivar lossy: live view of the robots with lossy links.
     :ivar continues: takes the undelivered committed entries and a leader's snapshot, and returns
         whether the snapshot can continue the same log, or None if its data is invalid.
-    :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
+    :ivar may_succeed: returns whether a voter reaches enough robots to take over; if not, it is
         called again at the next heartbeat.
     :ivar opening_command: takes the last index of a new leader's log, and returns the command with
         which its term begins, or b'' for a no-op entry.

@@ -9,11 +9,24 @@ still replicates, commits and serves reads.
 TimeoutNow may be lost, so it is repeated with each heartbeat. A copy that arrives after the target
 has campaigned has an older term and is ignored.
 
-A leader also transfers automatically to a higher-priority voter that has all committed entries,
-unless the caller knows that the others cannot reach that robot.
+Each rule that moves the lead has a `Motive`, and takes its successor from `rank_successors`:
+
+    motive    rule                                     successor
+    REQUEST   a request without a target, a shutdown,  the longest log; it need not be caught up
+              or the removal of the leader's vote
+    PRIORITY  `transfer_by_priority`                   the highest priority above the leader's
+    REACH     core/members/leader/reach.py             any priority; a survey finds the best reach
+    SPEED     core/members/leader/placement.py         at least the leader's priority, and staying
+                                                       in service; a survey finds the fastest
+
+The rules cannot undo each other, because they have an order: reach, then priority, then speed. A
+successor for PRIORITY or SPEED must reach as many robots as the leader (`RaftHost.may_succeed`). A
+person may name any voter; that choice overrides speed for the term, but not reach or priority.
 """
 
 from __future__ import annotations
+
+from enum import Enum
 
 from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.log.raft.config import HANDOVER_TIMEOUTS, HANDOVER_TIMEOUTS_MAX
@@ -24,6 +37,15 @@ from swarm_consensus.core.log.raft.quorum import voter_groups
 from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.state import RaftHost, RaftState
 from swarm_consensus.core.log.raft.status import Role
+
+
+class Motive(Enum):
+    """Why the lead moves."""
+
+    REQUEST = 'request'
+    PRIORITY = 'priority'
+    REACH = 'reach'
+    SPEED = 'speed'
 
 
 class LeaderTransfer:
@@ -74,13 +96,18 @@ class LeaderTransfer:
             self._finish(TransferEnd.DONE if reached else TransferEnd.OTHER_LEADER)
 
     def resign(self) -> None:
-        """Send TimeoutNow with the next flush. The entries in flight usually arrive before it."""
+        """Hand over with the next batch, the last one. Entries in flight usually arrive first."""
         self.request('')
         self._is_resigning = self.active
         self._timeout_now_at = self._state.now - self._config.heartbeat_ticks
 
     def request(self, target: str) -> None:
-        """Start a transfer, or report why it is not possible."""
+        """
+        Start a transfer; a TransferResult follows within election_ticks.
+
+        :param target: a voter, or '' for the best one. During a transfer, this robot's name cancels
+            it, and '' or the same target has no effect.
+        """
         state = self._state
         state.dirty = True
         if state.role is not Role.LEADER:
@@ -120,26 +147,38 @@ class LeaderTransfer:
         self.due = self._state.now + self._config.election_ticks
         self._timeout_now_at = self._state.now - self._config.heartbeat_ticks
 
-    def best_target(self) -> str:
-        """Return the most up-to-date reachable voter, or '' if there is none."""
-        eligible = self._active_voters()
-        return max(eligible, key=lambda peer: (peer.match, peer.priority)).robot if eligible else ''
+    def rank_successors(self, motive: Motive) -> dict[str, str]:
+        """
+        Return the voters that could take over, best first; none if this robot does not lead.
 
-    def _active_voters(self) -> list[FollowerProgress]:
+        Each maps to the reason why the leader must keep the lead all the same, or to ''.
+        """
         since = self._state.now - self._config.election_ticks
         followers = self._tracker.followers
-        return [peer for peer in followers if peer.heard_at > since and self._can_lead(peer.robot)]
-
-    def candidates(self) -> list[FollowerProgress]:
-        """Return the reachable voters that have all committed entries."""
+        peers = [peer for peer in followers if peer.heard_at > since and self._can_lead(peer.robot)]
+        if motive is Motive.REQUEST:
+            peers.sort(key=lambda peer: (-peer.match, -peer.priority))
+            return {peer.robot: '' for peer in peers}
         commit = self._log.commit
         if commit < self._replicator.term_start:
-            return []
-        return [
-            peer
-            for peer in self._active_voters()
-            if peer.flow is Flow.REPLICATE and peer.match >= commit
-        ]
+            return {}
+        peers = [peer for peer in peers if peer.flow is Flow.REPLICATE and peer.match >= commit]
+        own = self._config.priority
+        if motive is Motive.SPEED:
+            return {
+                peer.robot: 'its `priority` is higher' if peer.priority < own else ''
+                for peer in peers
+                if peer.robot not in self._host.leaving
+                and peer.robot not in self._host.out_of_service
+            }
+        if motive is Motive.PRIORITY:
+            peers = [peer for peer in peers if peer.priority > own]
+            peers.sort(key=lambda peer: (-peer.priority, -peer.match))
+        return {peer.robot: '' for peer in peers}
+
+    def best_target(self) -> str:
+        """Return the successor for a request that names none, or '' if there is none."""
+        return next(iter(self.rank_successors(Motive.REQUEST)), '')
 
     def on_elected(self) -> None:
         """Restart the wait for a priority handover."""
@@ -155,11 +194,7 @@ class LeaderTransfer:
         """Start a transfer to the eligible voter with the highest priority above this robot's."""
         if self.active or self._state.now < self._handover_at:
             return
-        eligible = [peer for peer in self.candidates() if peer.priority > self._config.priority]
-        eligible.sort(key=lambda peer: (peer.priority, peer.match), reverse=True)
-        successor = next(
-            (peer.robot for peer in eligible if self._host.may_succeed(peer.robot)), ''
-        )
+        successor = next(filter(self._host.may_succeed, self.rank_successors(Motive.PRIORITY)), '')
         if successor:
             self._start(successor, asked=False)
             self._handover_timeouts.double()

@@ -144,7 +144,7 @@ class RaftDriver:
         """
         if self._raft.role is not _LEADER or self._unwritten is not None:
             return
-        self._raft.resign()
+        self._raft.transfer.resign()
         effects = self._raft.take_effects()
         for send in effects.send_now if effects else ():
             self._sender.offer_raft(send)

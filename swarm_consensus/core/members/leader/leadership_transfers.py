@@ -171,7 +171,7 @@ class LeadershipTransfers(Feature):
         if key not in self._served and len(self._served) >= WISHES_MAX:
             return
         self._served[key] = request.target
-        self._raft.transfer_leadership(request.target)
+        self._raft.transfer.request(request.target)
 
     def on_transfer_ended(self, result: TransferResult, outputs: list[Output]) -> None:
         """Reply to the requests that waited for this transfer."""

@@ -5,9 +5,9 @@ The links measure their round trips anyway. If those of the leader are long, it 
 for ten seconds, each voter pings the others, and reports its time to a majority. All measure at
 the same time and in the same way, so a channel that is slow for all moves nothing.
 
-Three rules keep the lead from swinging. A successor must be much faster. It must have the
-leader's priority and reach as many robots, or the other rules for a transfer would undo this one.
-And a robot that is slow as soon as it has won a survey keeps the lead, since the load is the cause.
+The lead does not swing, because a successor must be much faster, and because a robot that is slow
+as soon as it has won a survey keeps the lead: the load is the cause. Which voters may succeed is
+decided in core/log/raft/transfer.py.
 """
 
 from __future__ import annotations
@@ -20,9 +20,11 @@ from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import SLOW_LEADER
 from swarm_consensus.core.log.raft.quorum import majority
+from swarm_consensus.core.log.raft.transfer import Motive
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.members.leader.reach import LeaderReachability
 from swarm_consensus.core.members.leader.round_trips import ROUND_NS, SURVEY_NS, MajorityRoundTrips
 from swarm_consensus.core.members.messages import LeaderChosen, VoterPing, VoterPong
 from swarm_consensus.core.radio.guard import Receipt
@@ -44,8 +46,6 @@ RECOVERED_NS = 15 * SECOND
 TRIAL_NS = 15 * SECOND
 # A leader that commits more is delayed by its own work.
 BUSY_ENTRIES_PER_S = 200
-# The time for checking which robots a successor reaches (core/members/leader/reach.py).
-REACH_CHECK_NS = 3 * SECOND
 NUMBER_RANGE = 1 << 30
 
 
@@ -110,7 +110,8 @@ class LeaderPlacement(Feature):
 
     messages = (VoterPing, VoterPong, LeaderChosen)
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, core: Core, reach: LeaderReachability) -> None:
+        self._reach = reach
         self._core = core
         self._raft = core.raft
         self._robot = core.config.robot
@@ -255,23 +256,21 @@ class LeaderPlacement(Feature):
         if self._surveyed_ns is not None and survey.began_ns - self._surveyed_ns < TRIAL_NS:
             tenure.loaded_round_trip_ns = own_ns
         limit_ns = own_ns // GAIN_FACTOR
-        candidates = self._raft.transfer_candidates()
+        objections = self._raft.transfer.rank_successors(Motive.SPEED)
         faster = [
             _FasterVoter(voter, time_ns, leader_round_trip_ns=own_ns, found_ns=now_ns)
             for voter, time_ns in sorted(survey.reported_ns.items(), key=lambda item: item[::-1])
-            if time_ns <= limit_ns and voter in candidates and self._stays(voter)
+            if time_ns <= limit_ns and voter in objections
         ]
         if not faster:
             return
-        config = self._core.config
-        equals = self._raft.transfer_candidates(priority_min=config.priority)
-        successor = next((voter for voter in faster if voter.robot in equals), None)
+        successor = next((voter for voter in faster if not objections[voter.robot]), None)
         if tenure.is_chosen:
             reason = 'a person chose it'
-        elif not config.move_slow_leader:
+        elif not self._core.config.move_slow_leader:
             reason = '`move_slow_leader` is false'
         elif successor is None:
-            reason = 'its `priority` is higher'
+            reason = objections[faster[0].robot]
         elif own_ns < GAIN_FACTOR * tenure.loaded_round_trip_ns:
             reason = 'it was fast before it led, so the load may be the cause'
         else:
@@ -279,21 +278,16 @@ class LeaderPlacement(Feature):
             return
         tenure.finding = self._finding(faster[0], reason)
 
-    def _stays(self, voter: str) -> bool:
-        host = self._raft.host
-        return voter not in host.leaving and voter not in host.out_of_service
-
     def _hand_over(
         self, tenure: _Tenure, successor: _FasterVoter, now_ns: int, outputs: list[Output]
     ) -> None:
-        if self._raft.host.may_succeed(successor.robot):
+        notice = Notice(f'transferring leadership: this robot {successor}')
+        waited_ns = now_ns - successor.found_ns
+        objection = self._reach.hand_over(successor.robot, notice, waited_ns, outputs)
+        if objection is not None:
             tenure.successor = None
-            if not self._raft.status().transfer:
-                outputs.append(Notice(f'transferring leadership: this robot {successor}'))
-                self._raft.transfer_leadership(successor.robot)
-        elif now_ns - successor.found_ns >= REACH_CHECK_NS:
-            tenure.successor = None
-            tenure.finding = self._finding(successor, f'{successor.robot} reaches fewer robots')
+        if objection:
+            tenure.finding = self._finding(successor, objection)
 
     def _finding(self, voter: _FasterVoter, reason: str) -> Finding:
         robot = voter.robot

@@ -10,22 +10,21 @@ terminates.
 The survey uses the membership's messages (SWIM's ping-req): the voter pings the other robots and
 forwards their replies, which proves that the links work in both directions.
 
-A robot of higher priority takes over only if it reaches as many robots as the leader; otherwise
-leadership would oscillate.
+The same survey checks the successors of the other rules (core/log/raft/transfer.py), which must
+reach as many robots as the leader.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.log.raft.quorum import has_quorum
-from swarm_consensus.core.log.raft.raft import Raft
 from swarm_consensus.core.log.raft.status import Role
-from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.log.raft.transfer import Motive
+from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.values.events import Notice, Output
-from swarm_consensus.core.members.peer_tracker import PeerTracker
 from swarm_consensus.core.members.protocol.messages import (
     TARGETS_MAX,
     Ack,
@@ -45,6 +44,8 @@ CROWDED_PINGS = 16
 # Election timeouts before an unsuccessful survey is repeated; doubles each time.
 PAUSE_TIMEOUTS = 8
 PAUSE_TIMEOUTS_MAX = 128
+# The time for checking which robots a successor reaches.
+SUCCESSOR_CHECK_NS = 3 * SECOND
 # The membership's own probes have smaller numbers (core/members/protocol/probes.py).
 NUMBER_BASE = 1 << 40
 
@@ -54,8 +55,7 @@ class _Survey:
     """
     Survey of which robots each voter can reach.
 
-    :ivar missed: robots that the leader cannot reach; empty if the survey checks a higher-priority
-        successor.
+    :ivar missed: robots that the leader cannot reach; empty if the survey checks a successor.
     :ivar reached: for each surveyed voter, the robots that replied to it.
     :ivar unsent: the rest of the present round, as voters and the robots that they are to ping.
     """
@@ -99,41 +99,28 @@ class _SurveyBackoffs:
 
 
 class LeaderReachability:
-    """
-    The leader's handling of robots that it cannot reach.
+    """Surveys which robots the voters reach, and hands the lead to a successor that passes."""
 
-    :param number: first probe number, so that replies to an earlier boot are ignored.
-    :param send: sends a message to robots.
-    :param is_crowded: returns whether heartbeats take much of the channel (overlay.py).
-    """
-
-    def __init__(
-        self,
-        config: RuntimeConfig,
-        raft: Raft,
-        members: PeerTracker,
-        number: int,
-        send: Callable[[object, tuple[str, ...]], object],
-        is_crowded: Callable[[], bool],
-    ) -> None:
+    def __init__(self, core: Core) -> None:
+        config = core.config
         self._robot = config.robot
         self._timeout_ns = config.election_ticks * config.tick_ns
         self._silent_ticks = SILENT_TIMEOUTS * config.election_ticks
         self._round_ns = config.probe_timeout_ns
-        self._raft = raft
-        self._members = members
-        self._number = NUMBER_BASE + number % NUMBER_BASE
-        self._send = send
-        self._is_crowded = is_crowded
+        self._raft = core.raft
+        self._members = core.members
+        self._sender = core.sender
+        # The first probe number differs between boots, so that earlier replies are ignored.
+        self._number = NUMBER_BASE + core.boot.nonce % NUMBER_BASE
         self._leads = False
         self._now_ns = 0
         self._survey: _Survey | None = None
         pauses_ns = PAUSE_TIMEOUTS * self._timeout_ns, PAUSE_TIMEOUTS_MAX * self._timeout_ns
         self._unreachable_backoffs = _SurveyBackoffs(*pauses_ns)
         self._successor_backoffs = _SurveyBackoffs(*pauses_ns)
-        # A higher-priority robot found to reach as many robots as this one, and when.
+        # A successor found to reach as many robots as this one, and when.
         self._verified_successor = ('', 0)
-        raft.host.may_succeed = self._may_succeed
+        core.raft.host.may_succeed = self._may_succeed
 
     def step(self, now_ns: int, outputs: list[Output]) -> None:
         """Run the survey and transfer leadership if warranted; call on every tick."""
@@ -163,6 +150,21 @@ class LeaderReachability:
                 reached[message.robot] = None
         return True
 
+    def hand_over(
+        self, successor: str, notice: Notice, waited_ns: int, outputs: list[Output]
+    ) -> str | None:
+        """
+        Transfer the lead once the successor has passed the survey; repeat this on every tick.
+
+        :returns: None during the survey; then why the successor has failed, or ''.
+        """
+        if not self._may_succeed(successor):
+            return None if waited_ns < SUCCESSOR_CHECK_NS else f'{successor} reaches fewer robots'
+        if not self._raft.transfer.active:
+            outputs.append(notice)
+            self._raft.transfer.request(successor)
+        return ''
+
     # -- surveys -----------------------------------------------------------------------------------
 
     def _unreachable_followers(self) -> list[str]:
@@ -175,7 +177,8 @@ class LeaderReachability:
         missed = self._unreachable_followers()
         if not any(self._unreachable_backoffs.has_elapsed(robot, self._now_ns) for robot in missed):
             return
-        voters = [voter for voter in self._raft.transfer_candidates() if voter not in missed]
+        ranked = self._raft.transfer.rank_successors(Motive.REACH)
+        voters = [voter for voter in ranked if voter not in missed]
         if voters:
             for robot in missed:
                 self._unreachable_backoffs.begin(robot, self._now_ns)
@@ -199,13 +202,13 @@ class LeaderReachability:
     def _send_ping_requests(self, survey: _Survey) -> None:
         """Send the requests of a round; a crowded swarm gets only the next of them."""
         survey.ends_ns = self._now_ns + self._round_ns
-        is_crowded = self._is_crowded()
+        is_crowded = self._sender.overlay.is_crowded
         if not survey.unsent:
             self._plan_round(survey, CROWDED_PINGS if is_crowded else TARGETS_MAX)
         pings = 0
         while survey.unsent and not (is_crowded and pings >= CROWDED_PINGS):
             voter, names = survey.unsent.popleft()
-            self._send(PingRequest(survey.number, names), (voter,))
+            self._sender.offer(PingRequest(survey.number, names), (voter,))
             pings += len(names)
 
     def _plan_round(self, survey: _Survey, names_max: int) -> None:
@@ -232,16 +235,16 @@ class LeaderReachability:
             self._survey = None
             if not survey.missed:
                 self._verified_successor = best, self._now_ns
-            elif not raft.status().transfer:
+            elif not raft.transfer.active:
                 gained = ', '.join(robot for robot in missed if robot in survey.reached[best])
                 outputs.append(
                     Notice(f'transferring leadership to {best}: it also reaches {gained}')
                 )
-                raft.transfer_leadership(best)
+                raft.transfer.request(best)
 
     def _best_connected_voter(self, survey: _Survey, least: int) -> str:
         """Return the voter that reaches the most robots (at least `least`, counting us), or ''."""
-        membership = self._raft.status().membership
+        membership = self._raft.membership
         best = ''
         for voter, reached in survey.reached.items():
             # The voter replied, so it also reaches this robot.

@@ -277,13 +277,13 @@ class Cluster:
     def transfer(self, name: str, target: str = '') -> None:
         """Ask a robot to transfer its leadership."""
         self.invariants.transfer_begun(name)
-        self[name].transfer_leadership(target)
+        self[name].transfer.request(target)
         self.carry_out(name)
 
     def resign(self, name: str) -> None:
         """Let a leader name its successor, as before a shutdown."""
         self.invariants.transfer_begun(name)
-        self[name].resign()
+        self[name].transfer.resign()
         self.carry_out(name)
 
     def suspect(self, name: str) -> None:

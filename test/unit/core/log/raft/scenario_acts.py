@@ -221,7 +221,7 @@ def transfer(stage: Stage, args: Args) -> None:
     name = stage.runner(args)
     target = stage.name(args) if args.peek() else ''
     args.done()
-    stage.swarm.do(name, lambda raft: raft.transfer_leadership(target))
+    stage.swarm.do(name, lambda raft: raft.transfer.request(target))
 
 
 @verb('snapshot NAME [INDEX] [bytes=N]')

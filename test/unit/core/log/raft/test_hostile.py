@@ -110,7 +110,7 @@ def test_invalid_messages_never_raise_in_any_role(role: Role, steps: list) -> No
         elif step == 'read':
             raft.read(str(number))
         elif step == 'transfer':
-            raft.transfer_leadership('abcx'[number % 4])
+            raft.transfer.request('abcx'[number % 4])
         else:
             raft.receive(step)
         effects = raft.take_effects()
