@@ -22,7 +22,7 @@ the leader, `tracker` describes the followers, and `durability` what the peers h
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, KeysView
+from collections.abc import Callable, Iterable, KeysView, KeysView
 from random import Random
 from typing import Any
 
@@ -59,7 +59,6 @@ class Raft:
     :param random: source of election timeouts and read numbers. Its sequence must differ between
         robots and between boots.
     :param host: the caller's callbacks.
-    :ivar pending_proposals: live view of the request IDs of this robot's pending proposals.
     :raises InvariantError: `restored` has gaps or decreasing terms.
     :raises ConfigError: the restored snapshot is larger than snapshot_bytes_max.
     """
@@ -81,7 +80,6 @@ class Raft:
         self.transfer = transfer = LeaderTransfer(state, host, replicator)
         self._reads = ReadTracker(state, replicator, transfer, random)
         self._proposals = ProposalTracker(state, host, replicator, transfer)
-        self.pending_proposals = self._proposals.pending
         self._intake = ProposalIntake(state, replicator, transfer)
         self._changes = Reconfigurer(state, replicator, transfer, host)
         self._voters = VoterManager(state, self.tracker, transfer, self._changes, host)
@@ -494,3 +492,8 @@ class Raft:
         """A robot that holds a log excluding this robot, or '' if there is none."""
         return self._outsiders.excluded_by
 
+
+    @property
+    def pending_proposals(self) -> KeysView[str]:
+        """Live view of the request IDs of this robot's pending proposals."""
+        return self._proposals.pending
