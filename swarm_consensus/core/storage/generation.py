@@ -15,7 +15,7 @@ import hashlib
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.records import GENERATION_KEY, Record
+from swarm_consensus.core.base.records import GENERATION_KEY, RECORDS_LOST_KEY, Record
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.log.raft.entry import (
     HardState,
@@ -26,6 +26,7 @@ from swarm_consensus.core.log.raft.entry import (
 )
 from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, GENERATION_MAX
+from swarm_consensus.core.storage.port import Recovered
 
 # The number of a restore is below that of any recovery whose robot has a plausible clock.
 _RESTORED_BYTES = 5
@@ -121,3 +122,19 @@ def restored_generation(seed: bytes) -> Generation:
 def join_command(robot: str, number: int) -> str:
     """Return the shell command that moves a stopped robot into a generation."""
     return f'`swarm recover FILE --robot {robot} --join {number}`'
+
+
+def records_to_follow(recovered: Recovered) -> tuple[Record, ...]:
+    """
+    Return the records of the storage that must replace this one, or () if it stays.
+
+    A follower keeps all that is not in the log: shared state, stops, keys and agreements.
+    """
+    kept = stored_generation(recovered.records)
+    if kept.status is not GenerationStatus.FOLLOWING:
+        return ()
+    return (
+        *(record for record in recovered.records if record.key != GENERATION_KEY),
+        *([Record(RECORDS_LOST_KEY, b'')] if recovered.records_lost else []),
+        GenerationRecord(kept.generation).record(),
+    )

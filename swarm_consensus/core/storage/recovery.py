@@ -22,8 +22,7 @@ from swarm_consensus.core.storage.errors import StorageDamaged
 from swarm_consensus.core.storage.port import Recovered, Storage
 from swarm_consensus.core.storage.set_aside import (
     describe_damaged,
-    replace_damaged,
-    replace_outdated,
+    replace_database,
     salvage_incarnation,
 )
 from swarm_consensus.core.storage.sqlite import SqliteStorage
@@ -95,14 +94,14 @@ class SqlitePlace:
 
     def replace(self, incarnation: int, lost: str) -> str:
         """Move the current files into `damaged-<incarnation>`; see `StorageLocation`."""
-        aside = replace_damaged(
+        aside = replace_database(
             self.folder, swarm=self.swarm, robot=self.robot, incarnation=incarnation, lost=lost
         )
         return f'{aside} ({describe_damaged(self.folder)})'
 
     def renew(self, incarnation: int, lost: str, records: Sequence[Record]) -> str:
         """Move the current files into `before-recovery-<incarnation>`; see `StorageLocation`."""
-        aside = replace_outdated(
+        aside = replace_database(
             self.folder,
             swarm=self.swarm,
             robot=self.robot,
@@ -210,7 +209,7 @@ def _begin(place: StorageLocation, now_ms: int) -> tuple[Storage, Recovered, int
         recovered = storage.load()
         if not has_generation(recovered.records):
             return storage, recovered, before
-        from swarm_consensus.core.storage.following import records_to_follow
+        from swarm_consensus.core.storage.generation import records_to_follow
 
         if not (records := records_to_follow(recovered)):
             return storage, recovered, before

@@ -6,7 +6,7 @@ The order of the steps makes this atomic. The new database is first completed as
 afterwards every open completes the remaining steps (`finish_replacing`). The damaged files move to
 `damaged-<boot>/`, then the new database is renamed. Nothing is ever deleted.
 
-The storage of an earlier generation (core/log/generations) is replaced in the same way, by way of
+The storage of an earlier generation (generation.py) is replaced in the same way, by way of
 `log.sqlite.next-<boot>`, and moves to `before-recovery-<boot>/`.
 """
 
@@ -39,51 +39,27 @@ _ASIDE = {_LOST: _DAMAGED, _NEXT: BEFORE_RECOVERY}
 _UNREADABLE = (OSError, sqlite3.Error, RowError, ValueError)
 
 
-def replace_damaged(folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str) -> Path:
-    """
-    Replace the database with an empty one marked as lost.
-
-    :param incarnation: boot number, higher than that of any earlier recovery.
-    :returns: the directory with the damaged files.
-    :raises StorageLocked: another process is using the directory.
-    :raises StorageError: the replacement failed; the damaged files were not moved.
-    """
-    records = (Record(RECORDS_LOST_KEY, lost.encode()),) if lost else ()
-    return _replace(
-        folder=folder,
-        prefix=_LOST,
-        swarm=swarm,
-        robot=robot,
-        incarnation=incarnation,
-        lost=lost,
-        records=records,
-    )
-
-
-def replace_outdated(
-    folder: Path, *, swarm: str, robot: str, incarnation: int, lost: str, records: Sequence[Record]
-) -> Path:
-    """Replace the database with one that has only these records; see `replace_damaged`."""
-    return _replace(
-        folder=folder,
-        prefix=_NEXT,
-        swarm=swarm,
-        robot=robot,
-        incarnation=incarnation,
-        lost=lost,
-        records=records,
-    )
-
-
-def _replace(
+def replace_database(
     folder: Path,
-    prefix: str,
+    *,
     swarm: str,
     robot: str,
     incarnation: int,
     lost: str,
-    records: Sequence[Record],
+    records: Sequence[Record] | None = None,
 ) -> Path:
+    """
+    Replace the database with one that has no log and is marked as lost.
+
+    :param incarnation: boot number, higher than that of any earlier recovery.
+    :param records: the records to keep from an outdated database; None if it is damaged.
+    :returns: the directory with the old files.
+    :raises StorageLocked: another process is using the directory.
+    :raises StorageError: the replacement failed; the old files were not moved.
+    """
+    prefix = _LOST if records is None else _NEXT
+    if records is None:
+        records = (Record(RECORDS_LOST_KEY, lost.encode()),) if lost else ()
     make_folder(folder)
     lock = FolderLock(folder, robot)
     try:

@@ -15,7 +15,7 @@ The file does not shrink: reusing free pages costs nothing, while releasing them
 pages.
 
 This package verifies everything it reads: rows have checksums (rows.py), the log has a checksum
-chain (rows.py), and wal.py detects damage that SQLite would ignore.
+chain (entry_rows.py), and wal.py detects damage that SQLite would ignore.
 """
 
 from __future__ import annotations
@@ -25,12 +25,11 @@ from contextlib import closing, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 import sqlite3
-import struct
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.log.raft.effects import Persist
-from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Snapshot, SnapshotMark
+from swarm_consensus.core.log.raft.entry import Snapshot, SnapshotMark
 from swarm_consensus.core.storage.commit_file import CommitFile
 from swarm_consensus.core.storage.database import (
     DATABASE_FILE,
@@ -42,7 +41,8 @@ from swarm_consensus.core.storage.database import (
     report_row_damage,
     typed_errors,
 )
-from swarm_consensus.core.storage.errors import StorageDamaged, StorageError, StorageFull
+from swarm_consensus.core.storage.entry_rows import EntryRows
+from swarm_consensus.core.storage.errors import StorageError, StorageFull
 from swarm_consensus.core.storage.folder import FolderLock, make_folder, sync_folder
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered, require_contiguous
 from swarm_consensus.core.storage.record_rows import RecordRows, read_records
@@ -52,7 +52,6 @@ from swarm_consensus.core.storage.rows import (
     Row,
     StateRow,
     boot_row,
-    chain_checksum,
     committed_row,
     read_boot,
     read_snapshot,
@@ -96,6 +95,7 @@ class SqliteStorage:
         self._commit_file = CommitFile(self._path)
         self._tail = LogTail(self._path, swarm, robot)
         self._parts = WrittenParts()
+        self._entries = EntryRows(self._path, self._require_connection)
         make_folder(folder)
         self._lock = FolderLock(folder, robot)
         try:
@@ -111,7 +111,7 @@ class SqliteStorage:
                     self._state = read_state(self._rows('state'))
                 self._mark = self._read_mark()
                 self._records, _ = self._read_records()
-                self._swept = self._first_row()
+                self._swept = self._entries.first_index(self._state)
                 if version == TAIL_VERSION:
                     with report_row_damage(self._path, 'table tail'):
                         generation = read_tail(self._rows('tail'))
@@ -149,7 +149,7 @@ class SqliteStorage:
             snapshot = self._read_snapshot()
             _, records = self._read_records()
             lost = any(record.key == RECORDS_LOST_KEY for record in records)
-            entries = (*self._read_entries(), *self._tail.entries)
+            entries = (*self._entries.read(self._state), *self._tail.entries)
             self._committed = max(self._committed, self._read_committed())
             return Recovered(
                 incarnation=self._read_boot(),
@@ -214,17 +214,17 @@ class SqliteStorage:
             state = replace(state, records=change.checksum)
         with self._transaction() as connection:
             if empties_tail:
-                state = self._put_entries(connection, state, moved)
+                state = self._entries.put(state, moved)
                 tail.invalidate(connection)
             stays = require_contiguous(
-                persist, mark, state.last_index, partial(self._term_at, state)
+                persist, mark, state.last_index, partial(self._entries.term_at, state)
             )
             if change is not None:
                 put_records(connection, change)
             if persist.snapshot is not None:
                 state = self._put_snapshot(connection, state, persist.snapshot, stays)
                 mark = persist.snapshot.mark
-            state = self._put_entries(connection, state, persist.entries)
+            state = self._entries.put(state, persist.entries)
             swept = self._delete_compacted_rows(
                 connection, state, len(moved) + len(persist.entries)
             )
@@ -301,7 +301,7 @@ class SqliteStorage:
     def _checkpoint_tail(self) -> None:
         """Move the journal's entries into the database."""
         with self._transaction() as connection:
-            state = self._put_entries(connection, self._state, self._tail.entries)
+            state = self._entries.put(self._state, self._tail.entries)
             _put_state(connection, state)
             self._store_commit_index(connection, state)
             self._tail.end(connection)
@@ -351,83 +351,15 @@ class SqliteStorage:
                     found = max(found, index)
         return found
 
-    def _first_row(self) -> int:
-        (first,) = self._require_connection().execute('SELECT min(idx) FROM entry').fetchone()
-        # A non-integer index is detected later, when the log is read.
-        return first if isinstance(first, int) else self._state.mark_index + 1
-
-    def _read_entries(self) -> Iterator[Entry]:
-        state = self._state
-        expected = state.mark_index + 1
-        chain = state.mark_chain
-        for index, term, kind, data, stored in self._require_connection().execute(
-            'SELECT idx, term, kind, data, chain FROM entry WHERE idx > ? ORDER BY idx',
-            (state.mark_index,),
-        ):
-            if index != expected:
-                raise StorageDamaged(self._path, f'log entry {expected}', 'the entry is missing')
-            entry, chain = self._verify_row(
-                chain, index, term=term, kind=kind, data=data, stored=stored
-            )
-            yield entry
-            expected += 1
-        if expected - 1 != state.last_index or chain != state.chain:
-            raise StorageDamaged(
-                self._path,
-                f'log entry {expected}',
-                f'the log ends before this entry, but was written up to entry {state.last_index}',
-            )
-
-    def _verify_row(
-        self, before: int, index: int, term: int, kind: int, data: bytes, stored: int
-    ) -> tuple[Entry, int]:
-        """Verify a row against the previous chain value; return its entry and chain value."""
-        try:
-            entry = Entry(index, term, EntryKind(kind), data)
-            chain = chain_checksum(before, entry)
-        except (ValueError, struct.error, TypeError) as error:
-            raise StorageDamaged(self._path, f'log entry {index}', str(error)) from error
-        if chain != stored:
-            raise StorageDamaged(
-                self._path, f'log entry {index}', 'the checksum does not match its content'
-            )
-        return entry, chain
-
     def _term_of(self, index: int) -> int | None:
         """Return the term of an entry in the tail or the database, if there is one."""
         tail = self._tail.entries
         place = index - self._state.last_index - 1
-        return tail[place].term if 0 <= place < len(tail) else self._term_at(self._state, index)
-
-    def _term_at(self, state: StateRow, index: int) -> int | None:
-        """Return the term of a stored entry, verified because truncation depends on it."""
-        if not state.mark_index < index <= state.last_index:
-            return None
-        row = (
-            self._require_connection()
-            .execute('SELECT idx, term, kind, data, chain FROM entry WHERE idx = ?', (index,))
-            .fetchone()
+        return (
+            tail[place].term
+            if 0 <= place < len(tail)
+            else self._entries.term_at(self._state, index)
         )
-        if row is None:
-            raise StorageDamaged(self._path, f'log entry {index}', 'the entry is missing')
-        entry, _ = self._verify_row(self._chain_at(state, index - 1), *row)
-        return entry.term
-
-    def _chain_at(self, state: StateRow, index: int) -> int:
-        """Return the chain at a stored entry, or at the mark of the snapshot."""
-        if index == state.mark_index:
-            return state.mark_chain
-        if index == state.last_index:
-            return state.chain
-        row = (
-            self._require_connection()
-            .execute('SELECT chain FROM entry WHERE idx = ?', (index,))
-            .fetchone()
-        )
-        if row is None:
-            raise StorageDamaged(self._path, f'log entry {index}', 'the entry is missing')
-        chain: int = row[0]
-        return chain
 
     # -- writing ------------------------------------------------------------------------------
 
@@ -442,7 +374,7 @@ class SqliteStorage:
         connection.execute('INSERT INTO snapshot VALUES (0, ?, ?, ?, ?, ?)', row)
         index = snapshot.mark.index
         if stays:
-            chain = self._chain_at(state, index)
+            chain = self._entries.chain_at(state, index)
             return replace(state, mark_index=index, mark_chain=chain, snapshot=checksum)
         # SQLite runs a DELETE without a condition quickly, however long the log is.
         connection.execute('DELETE FROM entry')
@@ -451,28 +383,12 @@ class SqliteStorage:
             snapshot=checksum,
         )  # fmt: skip
 
-    def _put_entries(
-        self, connection: sqlite3.Connection, state: StateRow, entries: Sequence[Entry]
-    ) -> StateRow:
-        if not entries:
-            return state
-        first_index = entries[0].index
-        chain = self._chain_at(state, first_index - 1)
-        if first_index <= state.last_index:
-            connection.execute('DELETE FROM entry WHERE idx >= ?', (first_index,))
-        rows = []
-        for entry in entries:
-            chain = chain_checksum(chain, entry)
-            rows.append((entry.index, entry.term, int(entry.kind), entry.data, chain))
-        connection.executemany('INSERT INTO entry VALUES (?, ?, ?, ?, ?)', rows)
-        return replace(state, last_index=entries[-1].index, chain=chain)
-
     def _store_commit_index(self, connection: sqlite3.Connection, state: StateRow) -> None:
         self._committed_age = 0
         index = min(self._committed, state.last_index)
         if index <= max(self._committed_kept, state.mark_index):
             return
-        term = self._term_at(state, index)
+        term = self._entries.term_at(state, index)
         assert term is not None
         connection.execute('REPLACE INTO committed VALUES (0, ?, ?, ?)', committed_row(index, term))
         self._committed_kept = index
