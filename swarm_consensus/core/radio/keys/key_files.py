@@ -15,7 +15,6 @@ from dataclasses import replace
 import json
 import os
 from pathlib import Path
-import re
 import stat
 from types import MappingProxyType
 
@@ -24,6 +23,7 @@ import yaml
 from swarm_consensus.core.base.owners import chown_to_directory_owner
 from swarm_consensus.core.base.typed_text import NOT_UTF8, NotUtf8Error, decode_text, normalize_text
 from swarm_consensus.core.radio.keys import curve
+from swarm_consensus.core.radio.keys.key_fields import HEX, VERSION, KeyFields, damaged, parse_yaml
 from swarm_consensus.core.radio.keys.keyring import KeyHolder
 from swarm_consensus.core.radio.keys.keys import Keys, PublicKeys
 from swarm_consensus.core.radio.keys.member_parameters import MemberSettings
@@ -34,10 +34,8 @@ from swarm_consensus.core.storage.files import atomic_write
 
 PUBLIC_FILE = 'public.yaml'
 KEY_SUFFIX = '.key'
-VERSION = '1'
 
 _FILE_BYTES_MAX = 1_000_000
-_HEX = re.compile(r'[0-9a-fA-F]+')
 _STRAIGHT = str.maketrans('\u201c\u201d\u201e\u201f\u2018\u2019\u201a\u201b', '"' * 4 + "'" * 4)
 _KEY_MODE = 0o600
 _PUBLIC_MODE = 0o644
@@ -69,7 +67,7 @@ def public_key_from(text: str) -> bytes:
 
     :raises ValueError: the text is not a public key.
     """
-    if len(text) != 2 * curve.POINT_BYTES or not _HEX.fullmatch(text):
+    if len(text) != 2 * curve.POINT_BYTES or not HEX.fullmatch(text):
         raise ValueError(f'must be the {2 * curve.POINT_BYTES} hex digits that {_OWN} prints')
     if not curve.is_point(key := bytes.fromhex(text)):
         raise ValueError('is not an Ed25519 public key; copy it again')
@@ -124,7 +122,7 @@ def load_keys(
         raise KeysError(folder, str(error)) from None
     if not path.exists() and (public is None or robot in listed):
         raise KeysError(path, f'is missing; make the key of {robot} on its machine with {_OWN}')
-    root = _root(path, _read(path, secret=True))
+    root = parse_yaml(path, _read(path, secret=True))
     if _is_own(root):
         keys = Keys(robot, public, _own_key(path, root, swarm, robot))
     else:
@@ -152,7 +150,7 @@ def own_key_names(folder: Path) -> list[str]:
     found = []
     for name in existing_files(folder):
         with suppress(KeysError):
-            if _is_own(_root(folder / name, _read(folder / name))):
+            if _is_own(parse_yaml(folder / name, _read(folder / name))):
                 found.append(name.removesuffix(KEY_SUFFIX))
     return found
 
@@ -162,31 +160,21 @@ def _is_own(root: yaml.Node) -> bool:
 
 
 def _own_key(path: Path, root: yaml.Node, swarm: str, name: str) -> bytes:
-    fields = _Fields(path, root, _OWN_FIELDS)
+    fields = KeyFields(path, root, _OWN_FIELDS)
     fields.check_version()
-    for field, wanted in (('swarm', swarm), ('name', name)):
-        found, line = fields.text(field)
-        if found != wanted:
-            raise KeysError(
-                path, f"is for {field} '{found}', not '{wanted}'; make a key with {_OWN}", line
-            )
+    fields.expect('swarm', swarm, f'make a key with {_OWN}')
+    fields.expect('name', name, f'make a key with {_OWN}')
     return fields.hex_bytes('signing_key', SEED_BYTES)
 
 
 def _dealt_keys(path: Path, root: yaml.Node, public: PublicKeys, robot: str) -> Keys:
     folder = path.parent
     swarm = public.swarm
-    fields = _Fields(path, root, _KEY_FIELDS)
+    fields = KeyFields(path, root, _KEY_FIELDS)
     fields.check_version()
-    for name, wanted in (('swarm', swarm), ('robot', robot)):
-        found, line = fields.text(name)
-        if found != wanted:
-            raise KeysError(
-                path,
-                f"is for {name} '{found}', not '{wanted}'; copy the file that {_DEAL} wrote for "
-                f"robot '{robot}' of swarm '{swarm}'",
-                line,
-            )
+    remedy = f"copy the file that {_DEAL} wrote for robot '{robot}' of swarm '{swarm}'"
+    fields.expect('swarm', swarm, remedy)
+    fields.expect('robot', robot, remedy)
     digest = fields.hex_bytes('public', len(public.digest))
     signing_key = fields.hex_bytes('signing_key', 32)
     share_bytes = fields.hex_bytes('coin_share', curve.SCALAR_BYTES)
@@ -200,11 +188,11 @@ def _dealt_keys(path: Path, root: yaml.Node, public: PublicKeys, robot: str) -> 
         )
     share = curve.scalar_from(share_bytes)
     if share is None:
-        raise KeysError(path, 'coin_share is too large; ' + _again(path), fields.line('coin_share'))
+        raise damaged(path, 'coin_share is too large', fields.line('coin_share'))
     try:
         return Keys(robot, public, signing_key, share)
     except ValueError as error:
-        raise KeysError(path, f'{error}; {_again(path)}') from None
+        raise damaged(path, str(error)) from None
 
 
 def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
@@ -221,7 +209,7 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
             f'copy {PUBLIC_FILE} and the key file of each robot to it',
         )
     path = folder / PUBLIC_FILE
-    fields = _Fields(path, _root(path, _read(path)), _PUBLIC_FIELDS, optional=(OPERATOR,))
+    fields = KeyFields(path, parse_yaml(path, _read(path)), _PUBLIC_FIELDS, optional=(OPERATOR,))
     fields.check_version()
     found, line = fields.text('swarm')
     if found != swarm:
@@ -253,11 +241,7 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
         _ = public.share_points
         return public
     except ValueError as error:
-        raise KeysError(path, f'{error}; {_again(path)}') from None
-
-
-def _again(path: Path) -> str:
-    return f'the file is damaged or was changed: copy {path.name} again from where it was generated'
+        raise damaged(path, str(error)) from None
 
 
 def _read(path: Path, secret: bool = False) -> str:
@@ -292,132 +276,6 @@ def _read(path: Path, secret: bool = False) -> str:
         raise KeysError(path, f'is {NOT_UTF8}, or copy it again', error.line) from None
     # Normalize changes made by editors and word processors; the hash still protects the content.
     return normalize_text(text).translate(_STRAIGHT).expandtabs(2)
-
-
-def _root(path: Path, text: str) -> yaml.Node:
-    try:
-        node = yaml.compose(text, Loader=yaml.SafeLoader)
-    except yaml.MarkedYAMLError as error:
-        mark = error.problem_mark or error.context_mark
-        line = mark.line + 1 if mark is not None else 0
-        # Omit the source snippet, which may contain a secret.
-        raise KeysError(
-            path, f'is not valid YAML ({error.problem}); {_again(path)}', line
-        ) from None
-    except yaml.reader.ReaderError as error:
-        line = text[: error.position].count('\n') + 1
-        raise KeysError(path, f'has a control character; {_again(path)}', line) from None
-    except (yaml.YAMLError, RecursionError):
-        raise KeysError(path, f'is not valid YAML; {_again(path)}') from None
-    if node is None:
-        raise KeysError(path, f'is empty; {_again(path)}')
-    return node
-
-
-class _Fields:
-    """
-    A YAML mapping whose scalars are read as raw text.
-
-    :param names: the exact set of required fields; None accepts any.
-    :param optional: further fields that may be there.
-    """
-
-    def __init__(
-        self,
-        path: Path,
-        node: yaml.Node,
-        names: tuple[str, ...] | None,
-        place: str = '',
-        optional: tuple[str, ...] = (),
-    ) -> None:
-        self._path = path
-        self._place = place
-        if not isinstance(node, yaml.MappingNode):
-            what = f'{place.removesuffix(".")} ' if place else ''
-            raise KeysError(path, f'{what}must be `name: value` lines; {_again(path)}', _line(node))
-        self._nodes: dict[str, tuple[yaml.Node, int]] = {}
-        for key, value in node.value:
-            name = key.value if isinstance(key, yaml.ScalarNode) else ''
-            if name in self._nodes:
-                raise self._error(name, 'appears twice', _line(key))
-            if names is not None and name not in (*names, *optional):
-                raise self._error(name[:100], 'is not known', _line(key))
-            self._nodes[name] = (value, _line(key))
-        for name in names or ():
-            if name not in self._nodes:
-                raise self._error(name, 'is missing', _line(node))
-
-    @property
-    def names(self) -> tuple[str, ...]:
-        """Return the field names in file order."""
-        return tuple(self._nodes)
-
-    def line(self, name: str) -> int:
-        """Return the line number of a field."""
-        return self._nodes[name][1]
-
-    def text(self, name: str) -> tuple[str, int]:
-        """Return the raw text of a field and its line number."""
-        node, line = self._nodes[name]
-        if not isinstance(node, yaml.ScalarNode):
-            raise self._error(name, 'must be a single value', line)
-        return node.value, line
-
-    def check_version(self) -> None:
-        """Reject files with another format version."""
-        found, line = self.text('version')
-        if found != VERSION:
-            raise KeysError(
-                self._path,
-                f"version is '{found[:20]}', and this program knows {VERSION}; generate the keys "
-                'with the version that the robots run',
-                line,
-            )
-
-    def number(self, name: str) -> int:
-        """Return a field as a non-negative integer."""
-        found, line = self.text(name)
-        if not (found.isascii() and found.isdigit()) or len(found) > 6:
-            raise self._error(name, 'must be a whole number from 0', line)
-        return int(found)
-
-    def hex_bytes(self, name: str, size: int) -> bytes:
-        """Decode a hexadecimal field of `size` bytes."""
-        found, line = self.text(name)
-        return self._hex(name, found, size, line)
-
-    def hex_list(self, name: str, size: int) -> tuple[bytes, ...]:
-        """Decode a list of hexadecimal values of `size` bytes each."""
-        node, line = self._nodes[name]
-        if not isinstance(node, yaml.SequenceNode):
-            raise self._error(name, 'must be a list', line)
-        found = []
-        for item in node.value:
-            if not isinstance(item, yaml.ScalarNode):
-                raise self._error(name, 'must be a list of single values', _line(item))
-            found.append(self._hex(name, item.value, size, _line(item)))
-        return tuple(found)
-
-    def fields(self, name: str, names: tuple[str, ...] | None = None) -> _Fields:
-        """Return a nested mapping."""
-        return _Fields(self._path, self._nodes[name][0], names, f'{self._place}{name}.')
-
-    def _hex(self, name: str, text: str, size: int, line: int) -> bytes:
-        if len(text) != 2 * size:
-            raise self._error(
-                name, f'has {len(text)} characters, and must have {2 * size} hex digits', line
-            )
-        if not _HEX.fullmatch(text):
-            raise self._error(name, f'must be {2 * size} hex digits (0-9, a-f)', line)
-        return bytes.fromhex(text)
-
-    def _error(self, name: str, text: str, line: int) -> KeysError:
-        return KeysError(self._path, f'{self._place}{name} {text}; {_again(self._path)}', line)
-
-
-def _line(node: yaml.Node) -> int:
-    mark = node.start_mark
-    return 0 if mark is None else mark.line + 1
 
 
 # -- writing ---------------------------------------------------------------------------------------
