@@ -19,7 +19,6 @@ from rclpy.client import Client
 from rclpy.node import Node
 from rclpy.publisher import Publisher
 from rclpy.qos import QoSProfile, ReliabilityPolicy
-from rclpy.subscription import Subscription
 
 from swarm_consensus.core.base.requester import REQUESTER, as_requester, checked_requester
 from swarm_consensus.core.client.attempts import Resend
@@ -27,7 +26,7 @@ from swarm_consensus.core.client.calls import DiscoveryCall, FirstMessageCall, G
 from swarm_consensus.core.client.channel.endpoint import channel_endpoints
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.discovery import not_found_error, vendor_mismatch
-from swarm_consensus.core.client.failover import RobotFailover, watch_robots
+from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.given import message_builder, namespace_of
 from swarm_consensus.core.client.limits import Measure
 from swarm_consensus.core.client.loops import NodeLoop
@@ -41,7 +40,6 @@ from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.patches.action_client import ActionClient
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.qos import REQUESTS
-from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Read
 
 T = TypeVar('T')
@@ -99,7 +97,7 @@ class RobotConnection:
         self._request_ids = itertools.count(uuid.uuid4().int)
         self._closed = False
         if self.robots.can_fail_over:
-            self._watch_robots()
+            self.add_watch(self.topics.watch_robots(self.group))
 
     @property
     def namespace(self) -> str:
@@ -288,22 +286,6 @@ class RobotConnection:
                 self._not_found_error,
             )
         )
-
-    def _watch_robots(self) -> None:
-        """Track the robots' status, and fail over when the current robot is gone."""
-
-        def subscribe(index: int) -> Subscription:
-            return self.topics.subscribe_at(
-                index,
-                SwarmStatus,
-                'swarm_status',
-                lambda message: self.robots.on_status(index, message),
-                self.group,
-                depth=1,
-                past=True,
-            )
-
-        self.add_watch(watch_robots(self.node, self.group, self.robots, subscribe))
 
     def publish(self, name: str, message: Any) -> PollingFuture[None]:
         """

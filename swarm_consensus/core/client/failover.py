@@ -12,15 +12,9 @@ import math
 import time
 from typing import Any, TypeVar
 
-from rclpy.callback_groups import CallbackGroup
-from rclpy.clock import Clock, ClockType
-from rclpy.node import Node
-from rclpy.subscription import Subscription
-
 # A robot publishes the swarm status about once per second.
 SILENT_S = 3.0
 SILENT_PERIODS = 3
-CHECK_PERIOD_S = 0.25
 
 EndpointT = TypeVar('EndpointT')
 
@@ -108,30 +102,3 @@ class RobotFailover:
             self._switched_s = time.monotonic()
             for callback in tuple(self._callbacks.values()):
                 callback()
-
-
-def watch_robots(
-    node: Node,
-    group: CallbackGroup,
-    robots: RobotFailover,
-    subscribe: Callable[[int], Subscription],
-) -> Callable[[], None]:
-    """
-    Monitor the robots and fail over as needed; return a function that stops monitoring.
-
-    :param subscribe: subscribes `on_status` to the status of the robot at an index.
-    """
-    statuses = [subscribe(index) for index in range(len(robots.namespaces))]
-    timer = node.create_timer(
-        CHECK_PERIOD_S,
-        robots.fail_over_if_unhealthy,
-        callback_group=group,
-        clock=Clock(clock_type=ClockType.STEADY_TIME),
-    )
-
-    def stop() -> None:
-        node.destroy_timer(timer)
-        for subscription in statuses:
-            node.destroy_subscription(subscription)
-
-    return stop

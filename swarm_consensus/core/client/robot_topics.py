@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from functools import wraps
+from functools import partial, wraps
 import threading
 from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
+from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
@@ -17,7 +18,9 @@ from rclpy.subscription import Subscription
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.refusals import TopicRefusals
 from swarm_consensus.core.ros.qos import NO_EVENTS
+from swarm_consensus.msg import SwarmStatus
 
+FAILOVER_CHECK_PERIOD_S = 0.25
 _failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed', default=None)
 
 
@@ -123,6 +126,30 @@ class RobotTopics:
             unregister()
             with lock:
                 unsubscribers.pop()()
+
+        return stop
+
+    def watch_robots(self, group: CallbackGroup) -> Callable[[], None]:
+        """Track the robots' status and fail over as needed; return a function that stops that."""
+        statuses = []
+        for index in range(len(self._prefixes)):
+            on_status = partial(self._robots.on_status, index)
+            statuses.append(
+                self.subscribe_at(
+                    index, SwarmStatus, 'swarm_status', on_status, group, depth=1, past=True
+                )
+            )
+        timer = self._node.create_timer(
+            FAILOVER_CHECK_PERIOD_S,
+            self._robots.fail_over_if_unhealthy,
+            callback_group=group,
+            clock=Clock(clock_type=ClockType.STEADY_TIME),
+        )
+
+        def stop() -> None:
+            self._node.destroy_timer(timer)
+            for subscription in statuses:
+                self._node.destroy_subscription(subscription)
 
         return stop
 
