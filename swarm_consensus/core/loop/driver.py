@@ -4,7 +4,7 @@ Runs a robot's runtime in its own thread, on a real clock.
 Middleware callbacks only enqueue inputs and return, so a slow disk sync never blocks the executor.
 Frames do not pass through other threads: the runtime thread waits for them directly. It sleeps
 until an input or frame arrives or a protocol timer is due. A standby thread takes over only during
-slow writes (disk_wait.py). Evidence grows older while it waits in any queue (freshness/).
+slow writes (disk_wait.py). Evidence grows older while it waits in any queue.
 """
 
 from __future__ import annotations

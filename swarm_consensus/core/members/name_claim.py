@@ -36,7 +36,7 @@ PROBE_SPACING_NS = 20_000_000
 PROBES_MIN = 3
 # Probe time multiplier for a robot that has heard no peer, and so cannot have been warned yet.
 LONELY_PROBES = 4
-# First number of the pings sent to the holder of a name; reach.py uses smaller numbers.
+# First number of the pings sent to the holder of a name; leader/reach.py uses smaller numbers.
 QUESTION_BASE = 1 << 62
 
 

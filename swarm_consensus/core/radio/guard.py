@@ -5,7 +5,7 @@ The checks run from cheapest to most expensive, and every drop is counted. Data 
 raises. No state is updated until the whole frame has decoded; otherwise a garbage frame with a huge
 sequence number or incarnation would lock out the real sender. Without keys, a forged frame that
 decodes can still do that. With keys, unsigned frames are neither trusted nor remembered, and they
-are not charged to the allowance of the sender that they name (allowances.py).
+are not charged to the allowance of the sender that they name (pacing/allowances.py).
 """
 
 from __future__ import annotations

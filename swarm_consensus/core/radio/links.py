@@ -2,8 +2,8 @@
 The direct links of one robot, which turn a batch into datagrams for each receiver.
 
 A small batch is one frame, sent once. A large one goes through a lane (pieces.py), and so does an
-urgent one on a lossy link, unless the channel is congested (repair.py). Acknowledgements and link
-reports are piggybacked on other frames when possible.
+urgent one on a lossy link, unless the channel is congested (pacing/repair.py). Acknowledgements and
+link reports are piggybacked on other frames when possible.
 
 Sending every frame twice would be faster against independent losses, but a burst loses both copies.
 Repeating before a full round trip mostly resends frames that have arrived, and delays the others.

@@ -7,8 +7,8 @@ Any other frame reaches every robot: each message names its receivers, and if th
 does the header, letting the others drop the frame unread.
 
 Frames are built one at a time in traffic class order, as late as possible. Messages that exceed the
-byte budget (budget.py) wait in their class, where a newer message may replace an older one. The
-least urgent classes may linger: the first message is sent immediately, and those that follow
+byte budget (pacing/budget.py) wait in their class, where a newer message may replace an older one.
+The least urgent classes may linger: the first message is sent immediately, and those that follow
 shortly after are batched.
 """
 

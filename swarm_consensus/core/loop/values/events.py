@@ -226,7 +226,7 @@ class FlowNotification:
 @value
 class RestartRequired:
     """
-    Final output: this robot must restart before it can take part. See past.py.
+    Final output: this robot must restart before it can take part. See core/members/past.py.
 
     :param above: value that the next incarnation number must exceed.
     :param forgot: how the disk was found to be an older copy; '' if it is not one.

@@ -1,4 +1,4 @@
-"""A rate limit on estimated airtime (airtime.py)."""
+"""A rate limit on estimated airtime (core/base/airtime.py)."""
 
 from __future__ import annotations
 

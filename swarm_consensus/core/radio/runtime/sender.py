@@ -191,7 +191,7 @@ class Sender:
 
         :param to: receivers; () means all robots.
         :param key: coalescing key: a later message with the same key replaces this one; '' uses
-            only the rules in wire.py.
+            only the rules in message_kinds.py.
         :param in_class: traffic class, if it differs from the default for the message type.
         :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
             Messages of elections, the log and the agreement are classified without this flag.
@@ -273,7 +273,7 @@ class Sender:
         return self._outbox.has_single(of_class)
 
     def gossip(self, message: object, key: str = '') -> None:
-        """Queue a gossip message for the neighbours (overlay.py)."""
+        """Queue a gossip message for the neighbours (core/members/overlay.py)."""
         self._with_heartbeat.pop(type(message), None)
         self.offer(message, self.overlay.audience, key)
 

@@ -11,10 +11,10 @@ from swarm_consensus.core.base.values import value
 # The wire version. A robot ignores the frames of any other (docs/wire.md).
 VERSION = 2
 SIGNATURE_BYTES = 64
-# A direct frame may have a MAC in place of its signature (macs.py).
+# A direct frame may have a MAC in place of its signature (core/radio/keys/macs.py).
 MAC_BYTES = 16
-# An encrypted frame has a seal in place of its signature (encryption/): the id of its key and a
-# nonce. The wrapped key may follow.
+# An encrypted frame has a seal in place of its signature (core/radio/keys/cipher.py): the id of
+# its key and a nonce. The wrapped key may follow.
 KEY_ID_BYTES = 8
 NONCE_BYTES = 16
 SEAL_BYTES = KEY_ID_BYTES + NONCE_BYTES

@@ -16,7 +16,7 @@ _SWARM = b'swarm_consensus/swarm/1'
 _LABELS = b'swarm_consensus/labels/1'
 _RECOVERY = b'swarm_consensus/recovery/1'
 # The `swarm` of a frame between robots is the hash of the name XOR the sender's generation
-# (core/log/generations), or XOR FENCED_MARK if the sender belongs to none.
+# (core/storage/generation.py), or XOR FENCED_MARK if the sender belongs to none.
 FENCED_MARK = 2**43 - 1
 GENERATION_MAX = FENCED_MARK - 1
 
