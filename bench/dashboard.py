@@ -96,8 +96,8 @@ def speed(address: str) -> list[dict[str, Any]]:
 
 
 def _task_counts(address: str) -> dict[str, int]:
-    with urlopen(f'{address}api/picture') as response:
-        return dict(json.load(response)['work']['task_counts'])
+    with urlopen(f'{address}api/tasks') as response:
+        return dict(json.load(response)['counts'])
 
 
 def _pan_and_zoom(page: Any) -> None:

@@ -9,20 +9,19 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 import logging
 import time
 
 from aiohttp import WSCloseCode, web
-import msgspec
 
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.views.console.changes import EncodedState, change_messages, encoded
 from swarm_consensus.views.console.consensus import consensus_collections
 from swarm_consensus.views.console.panel import Panel, PanelContext
-from swarm_consensus.views.console.web_requests import refusal
+from swarm_consensus.views.console.responses import refusal
 from swarm_consensus.views.finding_kinds import DASHBOARD_FAILED
-from swarm_consensus.views.values import SwarmView, WorkView
+from swarm_consensus.views.values import SwarmView
 
 VIEWERS_MAX = 64
 # A viewer that is unresponsive for this many seconds is disconnected.
@@ -36,13 +35,11 @@ class _Viewer:
     """
     An open WebSocket.
 
-    :param follows: returns the state whose changes it gets; None if it gets whole snapshots.
-    :param brief: whether its snapshots omit tasks, missions and objects, which can be megabytes.
+    :param follows: returns the state whose changes it gets.
     """
 
     socket: web.WebSocketResponse
-    follows: _StateOf | None
-    brief: bool
+    follows: _StateOf
     state: EncodedState | None = None
     sending: asyncio.Task[None] | None = None
     close_code: WSCloseCode = WSCloseCode.OK
@@ -50,7 +47,7 @@ class _Viewer:
 
 class ViewerFeed:
     """
-    Sends snapshots and changes to the viewers.
+    Sends changes to the viewers.
 
     :param on_view: called with each snapshot.
     """
@@ -69,10 +66,6 @@ class ViewerFeed:
         self._viewers: set[_Viewer] = set()
         self._failed: set[str] = set()
         self._feeding: asyncio.Task[None] | None = None
-
-    async def snapshots(self, request: web.Request) -> web.StreamResponse:
-        """Serve a WebSocket with whole snapshots."""
-        return await self._serve(request, follows=None)
 
     async def changes(self, request: web.Request) -> web.StreamResponse:
         """Serve a WebSocket with the changes of the collections."""
@@ -93,13 +86,13 @@ class ViewerFeed:
             viewer.close_code = code
         await asyncio.gather(*(viewer.socket.close(code=code) for viewer in self._viewers))
 
-    async def _serve(self, request: web.Request, follows: _StateOf | None) -> web.StreamResponse:
+    async def _serve(self, request: web.Request, follows: _StateOf) -> web.StreamResponse:
         if len(self._viewers) >= VIEWERS_MAX:
             raise refusal(
                 web.HTTPServiceUnavailable, f'{VIEWERS_MAX} viewers are already connected'
             )
         socket = web.WebSocketResponse(heartbeat=HEARTBEAT_S, max_msg_size=1024)
-        viewer = _Viewer(socket, follows, 'brief' in request.query)
+        viewer = _Viewer(socket, follows)
         await viewer.socket.prepare(request)
         self._viewers.add(viewer)
         self._context.watched = True
@@ -140,11 +133,7 @@ class ViewerFeed:
 
     def _messages(self, view: SwarmView, viewers: list[_Viewer]) -> list[tuple[_Viewer, list[str]]]:
         result = []
-        for brief in {each.brief for each in viewers if not each.follows}:
-            shown = replace(view, work=WorkView(), objects=()) if brief else view
-            snapshot = [msgspec.json.encode(shown).decode()]
-            result += [(x, snapshot) for x in viewers if not x.follows and x.brief == brief]
-        for follows in {each.follows for each in viewers if each.follows}:
+        for follows in {each.follows for each in viewers}:
             following = [each for each in viewers if each.follows == follows]
             state = follows(view)
             now_s = time.time()

@@ -9,18 +9,17 @@ that state needs a lock, or is replaced as a whole.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping
 import logging
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
-import uuid
 
 from aiohttp import web
 
-from swarm_consensus.client import AsyncioSwarmClient, ClientClosedError, SwarmClientError
+from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.stop.client import FleetMotion
+from swarm_consensus.views.console.responses import refusal
 from swarm_consensus.views.console.scene import SimulationScene
-from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
 from swarm_consensus.views.console.work_record import ServedWorkRecord
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader
@@ -38,7 +37,6 @@ Collections = Mapping[str, Mapping[str, object]]
 
 # Slows down attempts to guess the token.
 WRONG_TOKEN_S = 0.5
-CHANGE_S = 10.0
 # Time after which a stop response lists the robots that are not at rest.
 STOP_S = 3.0
 # The longest read of a stream, with the discovery of the robot's service.
@@ -119,32 +117,6 @@ class PanelContext:
             await asyncio.sleep(WRONG_TOKEN_S)
             raise refusal(web.HTTPUnauthorized, 'the token is wrong')
 
-    async def change_fields(
-        self, request: web.Request, required: Sequence[str], **kinds: type
-    ) -> dict[str, Any]:
-        """Authorize a change, and return its fields with `request_id` and `timeout`."""
-        await self.authorize(request)
-        fields = await request_fields(request, **kinds, request_id=str)
-        for name in required:
-            if fields.get(name, '') == '':
-                raise refusal(web.HTTPBadRequest, f"'{name}' must not be empty")
-        # The same id goes to each robot that is tried.
-        fields['request_id'] = fields.get('request_id') or uuid.uuid4().hex
-        return {**fields, 'timeout': CHANGE_S}
-
-    async def change(
-        self, question: Callable[[AsyncioSwarmClient], Awaitable[Any]], robot: str = ''
-    ) -> web.Response:
-        """Send a change to the given robot or else to any, and return its status and reason."""
-        try:
-            if robot:
-                _, outcome = await self.ask(robot, question)
-            else:
-                outcome = await self.ask_any(question)
-        except OverflowError as error:
-            raise refusal(web.HTTPBadRequest, f'a number is out of range: {error}') from None
-        return json_response({'status': outcome.status.name, 'reason': outcome.reason})
-
     async def ask(
         self, robot: str, question: Callable[[AsyncioSwarmClient], Awaitable[T]]
     ) -> tuple[str, T]:
@@ -167,21 +139,6 @@ class PanelContext:
             raise refusal(web.HTTPBadRequest, str(error)) from None
         except SwarmClientError as error:
             raise refusal(web.HTTPServiceUnavailable, str(error)) from None
-
-    async def ask_any(self, question: Callable[[AsyncioSwarmClient], Awaitable[T]]) -> T:
-        """Send a change to the leader or else another robot; errors become HTTP errors."""
-
-        async def once(client: AsyncioSwarmClient) -> T:
-            try:
-                return await question(client)
-            except ClientClosedError as error:
-                # The robot may have the request, and the next one would apply it again.
-                raise refusal(web.HTTPServiceUnavailable, f'{error}; it may yet be done') from None
-
-        try:
-            return await self.ask_in_turn(self.clients, await self.look(), once)
-        except ValueError as error:
-            raise refusal(web.HTTPBadRequest, str(error)) from None
 
     async def ask_in_turn(
         self,
@@ -257,7 +214,7 @@ class Panel:
         return {}
 
     def routes(self) -> list[web.RouteDef]:
-        """Return the routes for details and requests."""
+        """Return the routes for details."""
         return []
 
     async def close(self) -> None:

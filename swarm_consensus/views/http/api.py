@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Mapping
 from functools import cached_property, partial
 import hashlib
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 from aiohttp import web
 from aiohttp.typedefs import Handler, Middleware
@@ -18,13 +18,14 @@ from swarm_consensus.core.base.requester import requested_by
 from swarm_consensus.core.radio.keys.rights import (
     BUILT_IN_ROLES,
     OBSERVER,
+    OPERATOR,
     STOP_ROBOTS,
     covers,
     format_right,
     missing_right,
 )
 from swarm_consensus.views.console.panel import WRONG_TOKEN_S, PanelContext
-from swarm_consensus.views.console.web_requests import refusal_reason
+from swarm_consensus.views.console.responses import refusal_reason
 from swarm_consensus.views.http.backend import SwarmBackend
 from swarm_consensus.views.http.call import KEY_HEADER, ApiCall, WaitSeconds
 from swarm_consensus.views.http.limits import TokenLimits
@@ -38,22 +39,28 @@ from swarm_consensus.views.http.resources import (
     decisions,
     events,
     fleet,
+    floor,
     history,
     locations,
+    questions,
     robots,
+    schedules,
     work,
 )
 from swarm_consensus.views.http.settings import HttpSettings
 from swarm_consensus.views.live.access import RoleToken
 
+_FLEET_MODULES = (work, events, history, robots, fleet, locations, floor, schedules)
 OPERATIONS = tuple(
     each
-    for module in (work, events, history, robots, fleet, locations, decisions, answers)
+    for module in (*_FLEET_MODULES, decisions, answers, questions)
     for each in vars(module).values()
     if isinstance(each, ApiOperation)
 )
 _STREAMS = (events.stream_events, answers.stream_answers)
 DOCUMENT_PATH = f'{PREFIX}/openapi.json'
+# Marks the requests of the dashboard's page. It grants no right.
+PAGE_HEADER = 'Swarm-Page'
 
 
 class HttpApi:
@@ -83,6 +90,8 @@ class HttpApi:
         self._limits: dict[tuple[RoleToken | None, bool], TokenLimits] = defaultdict(
             lambda: TokenLimits(settings)
         )
+        # The page's own. A script that shares its token must not block a person's buttons.
+        self._page_limits = {is_stop: TokenLimits(HttpSettings()) for is_stop in (False, True)}
 
     def routes(self) -> list[web.RouteDef]:
         """Return the routes."""
@@ -123,15 +132,19 @@ class HttpApi:
         self, operation: ApiOperation, request: web.Request
     ) -> web.StreamResponse:
         token = self._access.token_in(request.headers.get('Authorization', ''))
-        limits = self._limits[token, token is not None and operation is fleet.stop_robots]
+        from_page = token is not None and token.role == OPERATOR and PAGE_HEADER in request.headers
+        is_stop = token is not None and operation is fleet.stop_robots
+        limits = self._page_limits[is_stop] if from_page else self._limits[token, is_stop]
         limits.count_request()
         stays_open = operation in _STREAMS or _waits(request)
         with limits.streams if stays_open else limits.requests:
             rights = await self._rights(token, operation, request)
             arguments = await operation.arguments(request)
-            _authorize(rights, operation, arguments)
+            _authorize(rights, operation, arguments, from_page)
             request_id = _request_id(request, operation, arguments)
-            call = ApiCall(request, self._swarm, self._events, self._closing, rights, request_id)
+            call = ApiCall(
+                request, self._swarm, self._events, self._closing, rights, request_id, from_page
+            )
             try:
                 with requested_by('anonymous' if token is None else token.role):
                     result = await operation.handler(call, **arguments)
@@ -164,6 +177,8 @@ class HttpApi:
     ) -> None:
         if token is not None and operation.method != 'GET':
             path = quote(request.path, errors='replace')
+            if request.query:
+                path += f'?{urlencode(request.query, errors="replace")}'
             self._log(f'{token.role} at {request.remote}: {request.method} {path}: {status:d}')
 
 
@@ -203,10 +218,13 @@ def _waits(request: web.Request) -> bool:
 
 
 def _authorize(
-    rights: Collection[str], operation: ApiOperation, arguments: Mapping[str, Any]
+    rights: Collection[str], operation: ApiOperation, arguments: Mapping[str, Any], from_page: bool
 ) -> None:
     for rule in operation.rights:
         right, _, scope = rule.format(**arguments).partition(':')
+        if from_page and missing_right((), right, scope):
+            detail = f"the swarm uses '{scope}' internally; choose another name"
+            raise ProblemError(ProblemCode.FORBIDDEN, detail)
         has_right = covers(rights, right, scope)
         if (
             missing := missing_right(rights, right, scope)

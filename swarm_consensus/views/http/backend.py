@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass
 import time
 from typing import Any, TypeVar
@@ -33,12 +34,18 @@ T = TypeVar('T')
 SWARM_TIMEOUT_S = 5.0
 # A snapshot is too expensive for each request.
 VIEW_AGE_MAX_S = 0.5
+# Each robot that is not found delays a change by the timeout of the discovery.
+ROBOTS_TRIED_MAX = 3
 
 _KINDS: dict[type, PageKind] = {
     TaskPage: PageKind.TASKS,
     MissionPage: PageKind.MISSIONS,
     EventPage: PageKind.EVENTS,
 }
+
+
+class _NotSentError(ProblemError):
+    """The robot was not found, so it does not have the request."""
 
 
 class SwarmBackend:
@@ -61,21 +68,39 @@ class SwarmBackend:
             self._view_s = time.monotonic()
         return await asyncio.shield(self._view)
 
-    async def connect(self, *, changes: bool = False) -> RobotSession:
-        """Choose the robot for the next requests."""
-        view = await self.view()
-        usable = [row.robot for row in view.robots if row.heard and row.has_quorum]
-        robot = self._own_robot if self._own_robot in usable else view.to_ask
-        namespace = self.context.source.namespace_of(robot)
-        if not namespace:
-            detail = IN_PROCESS if self.context.in_process else NO_ROBOT
-            raise ProblemError(ProblemCode.UNAVAILABLE, detail)
-        return RobotSession(self.context.clients, robot, namespace, view.has_quorum, changes)
+    async def connect(self, *, changes: bool = False, robot: str = '') -> RobotSession:
+        """Choose the robot for the next requests, unless one is given."""
+        return (await self._sessions(changes, robot))[0]
 
-    async def change(self, request: Callable[[AsyncioSwarmClient], Awaitable[T]]) -> T:
-        """Send a change, and return its result if that is a success."""
-        session = await self.connect(changes=True)
-        return await session.ask(request)
+    async def change(
+        self, request: Callable[[AsyncioSwarmClient], Awaitable[T]], robot: str = ''
+    ) -> T:
+        """Send a change to a given robot, or else to the first that is found; return a success."""
+        *preferred, last = await self._sessions(True, robot)
+        for session in preferred:
+            with suppress(_NotSentError):
+                return await session.ask(request)
+        return await last.ask(request)
+
+    async def _sessions(self, changes: bool, robot: str) -> list[RobotSession]:
+        """Return the robots to try, best first; raise ProblemError if there is none."""
+        view = await self.view()
+        heard = [row.robot for row in view.robots if row.heard]
+        usable = [row.robot for row in view.robots if row.heard and row.has_quorum]
+        first = self._own_robot if self._own_robot in usable else view.to_ask
+        robots = [robot] if robot else list(dict.fromkeys([first, *usable, *heard]))
+        sessions = [
+            RobotSession(self.context.clients, each, namespace, view.has_quorum, changes)
+            for each in robots[:ROBOTS_TRIED_MAX]
+            if (namespace := self.context.source.namespace_of(each))
+        ]
+        if sessions:
+            return sessions
+        if self.context.in_process:
+            raise ProblemError(ProblemCode.UNAVAILABLE, IN_PROCESS)
+        if robot:
+            raise ProblemError(ProblemCode.NOT_FOUND, f"there is no robot '{robot}'")
+        raise ProblemError(ProblemCode.UNAVAILABLE, NO_ROBOT)
 
     async def current(self, stale: bool) -> RobotSession:
         """Return a robot that has applied every acknowledged change, unless it may be stale."""
@@ -137,7 +162,7 @@ class RobotSession:
         except (ValueError, RecursionError) as error:
             raise ProblemError(ProblemCode.REFUSED, str(error)) from None
         except RobotNotFoundError as error:
-            raise ProblemError(ProblemCode.UNAVAILABLE, str(error)) from None
+            raise _NotSentError(ProblemCode.UNAVAILABLE, str(error)) from None
         except (SwarmClientError, TimeoutError) as error:
             code = ProblemCode.OUTCOME_UNKNOWN if self.changes else ProblemCode.UNAVAILABLE
             raise ProblemError(code, str(error) or f'{self.robot} has not answered') from None

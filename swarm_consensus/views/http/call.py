@@ -7,14 +7,19 @@ from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass
 from http import HTTPStatus
 import time
-from typing import Annotated, Any, Protocol
+from typing import Annotated, Any
 
 from aiohttp import web
 from msgspec import Meta, Struct
 
 from swarm_consensus.client.asyncio_client import AsyncioSwarmClient
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.features.fleet.dispatch.documents import WITHOUT_NUL, InputDocument, about
+from swarm_consensus.features.fleet.dispatch.documents import (
+    WITHOUT_NUL,
+    InputDocument,
+    OptionalName,
+    about,
+)
 from swarm_consensus.features.fleet.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.features.fleet.tasks.protocol.operations import REASON_CHARACTERS_MAX
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S, SwarmBackend
@@ -25,6 +30,7 @@ WAIT_S_MAX = 300
 
 AllowStale = Annotated[bool, about("Answer from one robot's state, also without a quorum.")]
 WaitSeconds = Annotated[float, Meta(ge=0, le=WAIT_S_MAX), about('The longest wait, in s.')]
+RobotToAsk = Annotated[OptionalName, about('The robot that gets the request. Empty: any.')]
 PageSize = Annotated[int, Meta(ge=1, le=PAGE_ITEMS_MAX)]
 OptionalLongName = Annotated[str, Meta(max_length=TEXT_CHARACTERS_MAX), WITHOUT_NUL]
 LongName = Annotated[OptionalLongName, Meta(min_length=1)]
@@ -43,18 +49,6 @@ class AppliedChange(Struct):
     warning: str
 
 
-class ChangeCall(Protocol):
-    """A request for one change. An operation that needs no more can also serve a route of /api/."""
-
-    async def apply(
-        self,
-        method_of: Callable[[AsyncioSwarmClient], Callable[..., Awaitable[Any]]],
-        *arguments: Any,
-        **options: Any,
-    ) -> AppliedChange:
-        """Call a method of the Python client that changes something."""
-
-
 @dataclass
 class ApiCall:
     """
@@ -62,6 +56,7 @@ class ApiCall:
 
     :param closing: is set when the server shuts down.
     :param request_id: is the same for the retries of a request with an Idempotency-Key.
+    :param from_page: whether the dashboard's page has sent it.
     :param status: the HTTP status of a success; an operation may change it.
     """
 
@@ -71,6 +66,7 @@ class ApiCall:
     closing: asyncio.Event
     rights: Collection[str]
     request_id: str
+    from_page: bool
     status: int = HTTPStatus.OK
 
     def may_wait(self, deadline_s: float) -> bool:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 from functools import cache
 from typing import Any
 
@@ -13,8 +12,8 @@ _type_info = cache(inspect.type_info)
 
 
 def decode_body(content: bytes, kind: Any) -> Any:
-    """Return a body as a type; raise the errors of `msgspec.json.decode`."""
-    given = msgspec.json.decode(content.removeprefix(codecs.BOM_UTF8) or b'{}')
+    """Return a body as a type; raise UnicodeError or the errors of `msgspec.json.decode`."""
+    given = msgspec.json.decode(content.decode('utf-8-sig') or '{}')
     return msgspec.convert(_normalized(given, _type_info(kind)), kind)
 
 

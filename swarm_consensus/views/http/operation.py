@@ -18,6 +18,8 @@ from swarm_consensus.views.http.problems import ProblemCode, ProblemError
 
 PREFIX = '/v1'
 JSON_TYPE = 'application/json'
+# Stands in a path for a name that the query has. Browsers remove a name such as `..` from a path.
+IN_QUERY = '-'
 
 # Takes an `ApiCall`, and then keyword arguments: `body`, and those of the path and the query.
 _Handler = Callable[..., Awaitable[Any]]
@@ -52,11 +54,13 @@ class ApiOperation:
     async def arguments(self, request: web.Request) -> dict[str, Any]:
         """Return the arguments of a request; raise ProblemError if they are invalid."""
         texts = dict(request.match_info)
+        given = {name for name, text in texts.items() if text != IN_QUERY}
         for name, text in request.query.items():
-            if name in texts or name not in self.parameters:
+            if name in given or name not in self.parameters:
                 known = ', '.join(x for x in self.parameters if x not in request.match_info)
                 detail = f"unknown or duplicate parameter '{name}'; there are: {known or 'none'}"
                 raise ProblemError(ProblemCode.INVALID_REQUEST, detail)
+            given.add(name)
             texts[name] = text
         found = {name: parsed(name, text, self.types[name]) for name, text in texts.items()}
         if 'body' in self.types:

@@ -11,7 +11,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from swarm_consensus.views.console.panel import PanelContext
-from swarm_consensus.views.console.web_requests import refusal, request_fields
+from swarm_consensus.views.console.responses import refusal
 from swarm_consensus.views.http.public_address import PublicAddress
 from swarm_consensus.views.live.access import new_token
 
@@ -61,13 +61,12 @@ class Gatekeeper:
             raise refusal(web.HTTPForbidden, reason)
 
     async def guard(self, handler: Handler, request: web.Request) -> web.StreamResponse:
-        """Run a handler. A private dashboard first requires a session or the token."""
+        """Run the handler of a read. A private dashboard first requires a session or the token."""
         reads = self._sessions.get(_session_of(request))
         if reads is None and self._is_private:
             await self._context.authorize(request)
         transport = request.transport
-        # The end of a session must not cut off a change, such as a stop.
-        if reads is None or transport is None or request.method != 'GET':
+        if reads is None or transport is None:
             return await handler(request)
         reads.add(transport)
         try:
@@ -89,7 +88,9 @@ class Gatekeeper:
 
     async def forget_token(self, request: web.Request) -> web.StreamResponse:
         """End the session with its WebSockets, and remove the cookie."""
-        await request_fields(request)
+        # A form of another site cannot send this type.
+        if request.content_type != 'application/json':
+            raise refusal(web.HTTPUnsupportedMediaType, 'the content type must be application/json')
         self._end_session(_session_of(request))
         response = web.json_response({})
         _set_cookie(request, response, '')

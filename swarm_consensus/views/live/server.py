@@ -16,16 +16,10 @@ from pathlib import Path
 from typing import Any
 
 from aiohttp import web
-import msgspec
 
-from swarm_consensus.client import ANY_REVISION, AsyncioSwarmClient, Decision, Motion
-from swarm_consensus.core.base.requester import requested_by
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.radio.keys.rights import OPERATOR
-from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
-from swarm_consensus.features.stop.protocol.messages import PERSON
 from swarm_consensus.views.console.feed import ViewerFeed
-from swarm_consensus.views.console.panel import STOP_S, PanelContext, ViewSource
+from swarm_consensus.views.console.panel import PanelContext, ViewSource
 from swarm_consensus.views.console.panels.controls import ControlsPanel
 from swarm_consensus.views.console.panels.evidence import EvidencePanel
 from swarm_consensus.views.console.panels.history import HistoryPanel
@@ -37,12 +31,7 @@ from swarm_consensus.views.console.panels.schedules import SchedulesPanel
 from swarm_consensus.views.console.panels.searches import SearchesPanel
 from swarm_consensus.views.console.panels.shift import ShiftPanel
 from swarm_consensus.views.console.panels.work import WorkPanel
-from swarm_consensus.views.console.web_requests import (
-    json_response,
-    refusal,
-    refuse_reserved,
-    request_fields,
-)
+from swarm_consensus.views.console.responses import json_response
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.http.api import HttpApi, problem_responses
 from swarm_consensus.views.http.limits import BODY_BYTES_MAX
@@ -68,7 +57,6 @@ PANELS = (
 )
 PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})
-ANSWER_S = 10.0
 _LOGGER = logging.getLogger(__name__)
 # The page loads only local resources and cannot be framed. Plotly works because it adds its rules
 # to our style sheet; the map styles that it adds on load are blocked.
@@ -115,18 +103,13 @@ def plotly_file() -> Path | None:
     return path if path.is_file() else None
 
 
-def document(snapshot: SwarmView) -> bytes:
-    """Serialize a snapshot as JSON; non-finite numbers become null."""
-    return msgspec.json.encode(snapshot)
-
-
 class Dashboard:
     """
     Web application that serves one swarm to many browsers.
 
     :param listener: a `Listener` whose context has been entered, or another source.
     :param in_process: whether the source is an in-process simulation, which feeds `panels`.
-    :param log: takes a line about each change through /v1/.
+    :param log: takes a line about each change.
     """
 
     def __init__(
@@ -179,16 +162,8 @@ class Dashboard:
     def _page_routes(self) -> list[web.RouteDef]:
         """Return the routes of the page. If it is private, those of the swarm need a token."""
         of_swarm = [
-            web.get('/api/picture', self._picture),
-            web.get('/api/live', self._feed.snapshots),
             web.get('/api/changes', self._feed.changes),
             web.get('/api/changes/consensus', self._feed.consensus),
-            web.post('/api/propose', self._propose),
-            web.post('/api/transfer', self._transfer),
-            web.post('/api/stop', self._stop),
-            web.post('/api/release', self._release),
-            web.post('/api/questions', self._questions),
-            web.post('/api/answer', self._answer_question),
             *(route for panel in self.panels for route in panel.routes()),
         ]
         return [
@@ -213,26 +188,15 @@ class Dashboard:
         await asyncio.gather(*(panel.close() for panel in self.panels))
         await asyncio.gather(self._context.clients.close(), self._context.stop_clients.close())
 
-    # -- access control ----------------------------------------------------------------------------
-
     @web.middleware
     async def _check(
         self, request: web.Request, handler: Callable[[web.Request], Awaitable[web.StreamResponse]]
     ) -> web.StreamResponse:
         self._gatekeeper.check_site(request)
-        # Outside /v1/, only the token of an operator allows a change.
-        with requested_by(OPERATOR):
-            return await handler(request)
-
-    # -- read-only requests ------------------------------------------------------------------------
+        return await handler(request)
 
     async def _index(self, _request: web.Request) -> web.StreamResponse:
         return web.FileResponse(PAGE / 'index.html')
-
-    async def _picture(self, _request: web.Request) -> web.StreamResponse:
-        return web.Response(
-            body=document(await self._context.look()), content_type='application/json'
-        )
 
     async def _may(self, _request: web.Request) -> web.StreamResponse:
         fields = {'read_only': self._context.access.read_only, 'plots': plotly_file() is not None}
@@ -247,112 +211,11 @@ class Dashboard:
         # The file is large, so let browsers cache and revalidate it.
         return web.FileResponse(path, headers={'Cache-Control': 'no-cache'})
 
-    # -- requests to the swarm ---------------------------------------------------------------------
-
     def _prepare_stop(self, view: SwarmView) -> None:
         namespace = self._context.source.namespace_of(view.to_ask)
         if namespace and not self._context.access.read_only:
             # Discovery can take seconds, so connect before the button is pressed.
             self._context.stop_clients.connect(namespace)
-
-    async def _propose(self, request: web.Request) -> web.StreamResponse:
-        await self._context.authorize(request)
-        fields = await request_fields(
-            request, subject=str, choice=str, robot=str, expected_revision=int
-        )
-        subject = fields.get('subject', '')
-        choice = fields.get('choice', '')
-        if not subject or not choice:
-            raise refusal(web.HTTPBadRequest, 'subject and choice must not be empty')
-        refuse_reserved('propose', subject)
-        revision = fields.get('expected_revision', ANY_REVISION)
-        robot, answer = await self._context.ask(
-            fields.get('robot', ''),
-            lambda client: client.propose(
-                subject, choice, expected_revision=revision, timeout=ANSWER_S
-            ),
-        )
-        return json_response({'robot': robot, **_answer(answer)})
-
-    async def _transfer(self, request: web.Request) -> web.StreamResponse:
-        await self._context.authorize(request)
-        fields = await request_fields(request, target=str, robot=str)
-        robot, answer = await self._context.ask(
-            fields.get('robot', ''),
-            lambda client: client.transfer_leadership(fields.get('target', ''), timeout=ANSWER_S),
-        )
-        return json_response(
-            {
-                'robot': robot,
-                'status': answer.status.name,
-                'reason': answer.reason,
-                'leader': answer.leader,
-            }
-        )
-
-    async def _stop(self, request: web.Request) -> web.StreamResponse:
-        await self._context.authorize(request)
-        await request_fields(request)
-        answer = await self._context.stop_robots(PERSON)
-        moving = [
-            f'{each.robot} {"NOT HEARD" if each.motion is None else each.motion.name}'
-            for each in answer.robots
-            if each.motion is not Motion.AT_REST
-        ]
-        return json_response(
-            {
-                'status': 'DECIDED' if answer.at_rest else 'NOT ALL AT REST',
-                'reason': answer.reason or ', '.join(moving),
-                'stops': sorted({*answer.stops, *answer.other_stops}),
-            }
-        )
-
-    async def _release(self, request: web.Request) -> web.StreamResponse:
-        await self._context.authorize(request)
-        fields = await request_fields(request, stops=list)
-        # Without this field, release all stops that the queried robot knows.
-        stops = fields.get('stops')
-        if stops == []:
-            raise refusal(web.HTTPBadRequest, 'the dashboard knows of no stop to release')
-        if not all(isinstance(stop, str) for stop in stops or ()):
-            raise refusal(web.HTTPBadRequest, "'stops' must hold names of stops")
-        answer = await self._context.ask_any(
-            lambda client: client.fleet.release(stops or (), all=True, timeout=STOP_S)
-        )
-        return json_response(
-            {'status': answer.status.name, 'reason': answer.reason, 'stops': answer.stops}
-        )
-
-    async def _questions(self, request: web.Request) -> web.StreamResponse:
-        # Only users who may answer can read the assistants' questions.
-        await self._context.authorize(request)
-        await request_fields(request)
-        # An open page polls this small read. A further client would be a further DDS participant,
-        # to which every robot announces itself once a second.
-        view = self._context.last_view if self._context.watched else None
-        questions = await self._context.ask_in_turn(
-            self._context.stop_clients, view or await self._context.look(), questions_now
-        )
-        shown = ('key', 'index', 'asker', 'tool', 'arguments')
-        return json_response(
-            {'questions': [{name: getattr(each, name) for name in shown} for each in questions]}
-        )
-
-    async def _answer_question(self, request: web.Request) -> web.StreamResponse:
-        await self._context.authorize(request)
-        fields = await request_fields(request, key=str, index=int, yes=bool)
-        if len(fields) < 3:
-            raise refusal(web.HTTPBadRequest, 'an answer needs the fields key, index and yes')
-
-        async def answering(client: AsyncioSwarmClient) -> str:
-            for question in await questions_now(client):
-                if (question.key, question.index) == (fields['key'], fields['index']):
-                    return await answer(client, question, fields['yes'])
-            return TOO_LATE
-
-        problem = await self._context.ask_any(answering)
-        failure = 'UNKNOWN' if problem.startswith('UNKNOWN') else 'REFUSED'
-        return json_response({'status': failure if problem else 'DECIDED', 'reason': problem})
 
 
 async def _add_slash(request: web.Request) -> web.StreamResponse:
@@ -363,15 +226,3 @@ async def _add_slash(request: web.Request) -> web.StreamResponse:
 async def _add_headers(_request: web.Request, response: web.StreamResponse) -> None:
     for name, header in HEADERS.items():
         response.headers.setdefault(name, header)
-
-
-def _answer(decision: Decision) -> dict[str, object]:
-    return {
-        'status': decision.status.name,
-        'reason': decision.reason,
-        'subject': decision.subject,
-        'choice': decision.choice,
-        'revision': decision.revision,
-        'level': decision.level.name.lower(),
-        'index': decision.index,
-    }

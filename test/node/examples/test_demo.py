@@ -67,7 +67,7 @@ def _wait_until_shown(address: str, text: str) -> None:
 
     def picture() -> str:
         try:
-            with opener.open(f'{address}api/picture', timeout=WAIT_S) as response:
+            with opener.open(f'{address}api/decisions', timeout=WAIT_S) as response:
                 return response.read().decode()
         except urllib.error.URLError as error:
             return f'the dashboard is not serving yet: {error}'

@@ -153,4 +153,4 @@ def test_page_says_what_a_proxy_lacks_and_a_private_one_asks_for_the_token(
         page.click('#forget')
         page.wait_for_selector('#connection:text-is("Locked")')
         keep_screenshot(page, 'private')
-        assert page.evaluate("fetch('api/picture').then(({ status }) => status)") == 401
+        assert page.evaluate("fetch('api/tasks').then(({ status }) => status)") == 401

@@ -49,7 +49,7 @@ def see_refusals_and_cancel_a_task(page):
     for name, text in {'task': EVIL, 'x': '3', 'y': '-4.5', 'work': '3600'}.items():
         page.fill(f'dialog [name={name}]', text)
     page.click('dialog >> text="Add task"')
-    page.wait_for_selector('dialog >> text=Refused: there is a task of this name')
+    page.wait_for_selector('dialog >> text=Refused: this name is in use')
     page.fill('dialog [name=task]', 'slow/1')
     page.click('dialog >> text="Add task"')
     page.wait_for_selector('tbody tr:first-child:has-text("slow/1") .chip:text-is("Running")')
@@ -65,6 +65,23 @@ def see_refusals_and_cancel_a_task(page):
     page.wait_for_selector('text=None of the 2 tasks match')
 
 
+def add_a_task_whose_name_a_browser_removes_from_a_path(page):
+    def add():
+        page.click('text="Add a task"')
+        for name, text in {'task': '..', 'x': '1', 'y': '2', 'to': '(3 m, 40 cm)'}.items():
+            page.fill(f'dialog [name={name}]', text)
+        with page.expect_request('**/v1/tasks/*') as sent:
+            page.click('dialog >> text="Add task"')
+        assert sent.value.post_data_json['to'] == {'x': 3, 'y': 0.4}
+
+    add()
+    page.wait_for_selector('.detail-task h2:text-is("..")')
+    # For /v1, the same order again is a success.
+    add()
+    page.wait_for_selector('dialog >> text=Refused: this name is in use')
+    page.click('dialog >> text="Close"')
+
+
 def signal_a_mission_twice_and_cancel_another(page):
     page.click('#tabs >> text=Missions')
     page.click(f'tbody a:text-is("{EVIL}")')
@@ -74,7 +91,9 @@ def signal_a_mission_twice_and_cancel_another(page):
     assert EVIL in first
 
     # The swarm gets the first request, but its response is lost.
-    page.route('**/api/mission/signal', lambda route: (route.fetch(), route.abort()), times=1)
+    page.route(
+        '**/v1/missions/*/signals/note*', lambda route: (route.fetch(), route.abort()), times=1
+    )
     page.click('text=Send a signal')
     page.fill('.detail-mission [name=name]', 'note')
     page.click('text="Send signal"')
@@ -122,5 +141,6 @@ def test_an_operator_adds_and_cancels_tasks_and_signals_a_mission(processes, tmp
     with console_page(served.url, 'map', served.token) as page:
         add_a_task_on_the_map(page, worker)
         see_refusals_and_cancel_a_task(page)
+        add_a_task_whose_name_a_browser_removes_from_a_path(page)
         signal_a_mission_twice_and_cancel_another(page)
         assert page.locator('img[src=x]').count() == 0

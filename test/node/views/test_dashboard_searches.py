@@ -52,10 +52,11 @@ def test_operator_sees_the_images_and_answers(processes, tmp_path):
         page.click('#page a:text-is("question_2")')
         page.wait_for_selector('#sheet :text("they need the token")')
         assert page.is_disabled('button:text-is("Answer")')
-        api, given = f'{served.url}/api/search', {'question': 'question_2', 'operator': 'Ada'}
-        assert page.request.get(f'{api}/images?question=question_2').status == 401
-        assert page.request.post(f'{api}/answer', data={**given, 'label': 'a'}).status == 401
-        assert page.request.post(f'{api}/answer', data=given, headers=served.headers).status == 400
+        images = f'{served.url}/api/search/images?question=question_2'
+        assert page.request.get(images).status == 401
+        answer, given = f'{served.url}/v1/questions/question_2/answer', {'operator': 'Ada'}
+        assert page.request.post(answer, data={**given, 'label': 'a'}).status == 401
+        assert page.request.post(answer, data=given, headers=served.headers).status == 400
 
         page.fill('#token', served.token)
         page.press('#token', 'Enter')

@@ -17,6 +17,7 @@ from swarm_testing.browser import (
     keep_screenshot,
 )
 from swarm_testing.dashboard import EVIL, Served
+from swarm_testing.http_api import Api, ok
 from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses, names
 from swarm_testing.swarm_probe import SwarmProbe
@@ -167,11 +168,7 @@ def assert_nothing_is_cut_off(page: Any, name: str) -> None:
 def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(processes, tmp_path):
     RobotProcesses(processes, 1).start_all()
     served = Served(processes, tmp_path / 'token', patient=True)
-
-    def post(path: str, **body: Any) -> None:
-        response = page.request.post(f'{served.url}/api/{path}', data=body, headers=served.headers)
-        assert response.json()['status'] == 'DECIDED', response.text()
-
+    api = Api(served.url, served.token)
     with SwarmProbe(['robot_1']) as probe, console_page(served.url, '', served.token) as page:
         probe.wait_until_ready()
         page.wait_for_selector('.page-answers :text("No subject has a belief")')
@@ -197,13 +194,13 @@ def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(proces
         page.click('#tabs button:text-is("Fewer")')
         wait_for_tabs(page, 'answers', 'decisions', 'history', 'consensus')
 
-        post('task/add', task='pump', x=1.0, y=2.0)
+        ok(api.put('tasks/pump', json={'at': {'x': 1.0, 'y': 2.0}}))
         page.wait_for_selector('.page-map')
         page.wait_for_selector('#queue li:has-text("pump at 1.0, 2.0 m") .muted')
         wait_for_tile(page, 'waiting', '1')
         wait_for_tabs(page, 'map', 'tasks', 'decisions', 'history', 'consensus')
-        post('task/cancel', task='pump')
-        post('schedule/create', name='round', definition={'every': '1 h', 'at': '1, 2'})
+        api.change('tasks/pump/cancel')
+        api.change('schedules/round', definition={'every': '1 h', 'at': '1, 2'})
         wait_for_tabs(page, 'map', 'tasks', 'schedules', 'decisions', 'history', 'consensus')
         page.wait_for_selector('#summary p:has-text("1 cancelled")')
         wait_for_tile(page, 'waiting', '0')

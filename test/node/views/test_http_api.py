@@ -240,7 +240,7 @@ def test_order_system_can_stop_the_fleet_but_not_release_it(api, directory):
     assert (
         problem(orders.post('fleet/stop/release', json={'stops': stop['stops']})) == '403 forbidden'
     )
-    assert orders.post(f'{api.url}/api/release', json={}).status_code == 401
+    assert orders.post(f'{api.url}/api/token').status_code == 401
     assert orders.read('fleet/stop')['stops'] == stop['stops']
     second = api.change('fleet/stop')
     assert second['other_stops'] == stop['stops']

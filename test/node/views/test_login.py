@@ -16,7 +16,7 @@ TOKEN = 'a+b & 100% of ü in a token'
 SWARM = 'night_shift'
 SHOWN = f'#swarm-name:text-is("{SWARM}")'
 LOCKED = '#connection:text-is("Locked")'
-READ = "fetch('api/picture').then(({ status }) => status)"
+READ = "fetch('api/tasks').then(({ status }) => status)"
 
 
 class NamedSwarm:
@@ -43,7 +43,7 @@ def test_printed_link_logs_in_and_no_request_has_the_token_in_an_address(process
     url = f'http://localhost:{port}/'
     server = Served(processes, None, '--port', str(port), '--public-url', url)
     assert server.login == f'{url}#token={server.token}'
-    for path in ('api/picture', 'v1/tasks', 'v1/events'):
+    for path in ('api/tasks', 'v1/tasks', 'v1/events'):
         assert httpx.get(url + path, trust_env=False).status_code == 401
     with browser_page() as page:
         requests = []

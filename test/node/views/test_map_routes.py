@@ -11,6 +11,11 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_consensus.features.fleet.routes.messages import RoutePose
 from swarm_consensus.features.fleet.routes.wire import QOS, pose_message
 
+DENIED = """async () => {
+    const { collection } = await import('/page/store.js');
+    return collection('right_of_way').get('')?.denied.length;
+}"""
+
 
 def submit(page):
     """Send the dialog by keyboard; return whether it was applied. A retry keeps its request id."""
@@ -58,13 +63,10 @@ def test_operator_changes_the_floor_and_observer_only_sees_it(processes, tmp_pat
         page.press('.map-tools >> text=List', 'Enter')
         page.wait_for_selector('.map-list :text("spill")')
         # The station reports its rights once a second.
-        picture = f'{observer.url}/api/picture'
-        probe.wait_for(lambda: page.request.get(picture).json()['right_of_way']['denied'])
+        probe.wait_for(lambda: page.evaluate(DENIED))
         page.wait_for_selector('text=Forget token')
         page.wait_for_selector('.map-list button', state='detached')
-        refused = page.request.post(
-            f'{observer.url}/api/area/reopen', data={'area': 'spill'}, headers=observer.headers
-        )
+        refused = page.request.delete(f'{observer.url}/v1/areas/spill', headers=observer.headers)
         assert refused.status == 403 and 'close_area' in refused.text()
 
         page.goto(f'{operator.url}/#/map')

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 from pathlib import Path
 import sys
+from typing import Any
 
+from swarm_testing.patience import WAIT_S
 from swarm_testing.patient import PATIENT_SWARM, with_support
 from swarm_testing.processes import Process, ProcessGroup
 
@@ -39,3 +42,24 @@ class Served:
     @property
     def headers(self) -> dict[str, str]:
         return {'Authorization': f'Bearer {self.token}'}
+
+
+async def read_collections(url: str, path: str = 'changes') -> dict[str, dict[str, Any]]:
+    """Return what a new page gets from a WebSocket: the items of each collection, by id."""
+    # The import is slow, and most users of this module do not need it.
+    import aiohttp
+
+    found: dict[str, dict[str, Any]] = {}
+    address = f'{url.rstrip("/")}/api/{path}'
+    async with aiohttp.ClientSession() as session, session.ws_connect(address) as socket:
+        while True:
+            message = await socket.receive_json(timeout=WAIT_S)
+            for name, change in message['changes'].items():
+                found.setdefault(name, {}).update(change['set'])
+            if not message['more']:
+                return found
+
+
+def collections(url: str, path: str = 'changes') -> dict[str, dict[str, Any]]:
+    """Like `read_collections`, without an event loop."""
+    return asyncio.run(read_collections(url, path))

@@ -31,7 +31,6 @@ CONSTANTS = {
     'dashboard': {
         # The first, since the server's modules import this value.
         'views.http.backend': 'SWARM_TIMEOUT_S',
-        'views.live.server': 'ANSWER_S',
         'views.console.panels.work': 'ANSWER_S',
     },
     'keys': {'features.admin.access.cli.running': 'CONFIRM_S'},

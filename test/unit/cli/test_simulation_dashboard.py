@@ -11,6 +11,7 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import pytest
+from swarm_testing.dashboard import collections
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.cli._support import dashboard_flag
@@ -54,6 +55,11 @@ async def nothing(_mission: Mission, _argument: Any) -> object:
     return 'done'
 
 
+def read(url: str) -> Any:
+    with urlopen(url, timeout=WAIT_S) as response:
+        return json.load(response)
+
+
 @pytest.mark.slow
 def test_simulation_dashboard_shows_swarm_state_and_is_read_only() -> None:
     registry = Registry({'nothing': nothing}, {})
@@ -67,18 +73,21 @@ def test_simulation_dashboard_shows_swarm_state_and_is_read_only() -> None:
         for _ in range(6):
             swarm.put('robot_2', WorkerUpdate(Worker('robot_2', 1.0, 2.0)))
             swarm.run(1.0)
-        with urlopen(f'{address}api/picture', timeout=WAIT_S) as response:
-            view = json.load(response)
+        first_screen, consensus = collections(address), collections(address, 'changes/consensus')
+        (task,), (mission,) = (read(f'{address}api/{x}')['items'] for x in ('tasks', 'missions'))
+        assert read(f'{address}api/access')['read_only']
         with pytest.raises(HTTPError) as refused:
-            urlopen(Request(f'{address}api/stop', b'{}'), timeout=WAIT_S)
+            urlopen(Request(f'{address}v1/fleet/stop', b'{}'), timeout=WAIT_S)
         with refused.value:
-            assert 'in-process simulation takes no requests' in json.load(refused.value)['error']
-    assert view['leader'] == leader and [row['heard'] for row in view['robots']] == [True] * 3
-    assert view['places'] == {'robot_2': [1.0, 2.0, 0.0]}
-    (task,), (mission,) = view['work']['tasks'], view['work']['missions']
+            assert refused.value.status == 401
+    assert first_screen['swarm']['']['leader'] == leader
+    assert [row['heard'] for row in first_screen['robots'].values()] == [True] * 3
+    assert {robot: (x['x'], x['y']) for robot, x in first_screen['poses'].items()} == {
+        'robot_2': (1.0, 2.0)
+    }
     assert (task['task'], task['status'], task['robots']) == ('look', 'STARTED', ['robot_2'])
     assert (mission['mission'], mission['status']) == ('m', 'COMPLETED')
-    assert any(len(line['known_by']) == 3 for line in view['decisions'])
+    assert any(len(line['known_by']) == 3 for line in consensus['decisions'].values())
 
 
 def test_simulation_dashboard_shows_a_crashed_robot_as_unreachable() -> None:

@@ -4,19 +4,16 @@ import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
 
-from aiohttp.test_utils import TestClient, TestServer
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import RobotNotFoundError, Status
 from swarm_consensus.core.base.reasons import LACKS_RIGHT
 from swarm_consensus.features.admin.stations.status_values import LACKED_RIGHTS
-from swarm_consensus.features.fleet.routes.client import FloorOutcome, RouteList
+from swarm_consensus.features.fleet.routes.client import RouteList
 from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteState
 from swarm_consensus.views.activities import activities
-from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.route_follower import REFUSED_S, RouteFollower
-from swarm_consensus.views.live.server import Dashboard, Settings
 from swarm_consensus.views.live.work_follower import WorkFollower
 from swarm_consensus.views.markers import GREY, RED, markers
 from swarm_consensus.views.picture import Picture
@@ -29,7 +26,6 @@ AREAS = (
     ClosedArea('e', True, (0.0, 0.0, 1.0, 1.0), ''),
 )
 LISTING = RightOfWayView((replace(WAITING, waits_at='door'), LOST), AREAS)
-TOKEN = 'correct horse battery'
 
 
 @pytest.fixture(scope='module')
@@ -107,35 +103,3 @@ def test_markers_and_activities_show_the_listing_and_its_age(view):
     assert 'out of date: no quorum' in found['headline', 'alarm', '0'].text
     assert found['headline', 'alarm', '1'].text == 'Driven by hand, position unknown: r2, r3'
     assert 'waits' not in activities(old)['r1'].text
-
-
-@pytest.mark.parametrize(
-    ('path', 'body', 'token', 'status'),
-    [
-        ('area/close', {'area': 'a', 'corners': [0, 0, 1, 1.5]}, TOKEN, 200),
-        ('area/close', {'area': 'a', 'corners': [0, 0, 1, 1]}, 'wrong', 401),
-        ('area/close', {'area': 'a', 'corners': [0, 0, 1, None]}, TOKEN, 400),
-        ('area/close', {'area': 'a', 'corners': [0, 0, 1, 10**400]}, TOKEN, 400),
-        ('area/close', {'area': 'a'}, TOKEN, 400),
-        ('area/reopen', {}, TOKEN, 400),
-        ('robot/clear', {'robot': 'r2'}, TOKEN, 400),
-        ('robot/clear', {'robot': 'r2', 'removed': True}, TOKEN, 403),
-    ],
-)
-def test_only_a_valid_and_permitted_change_reaches_a_robot(view, path, body, token, status):
-    denied = ('clear_robot',) if status == 403 else ()
-    view, asked = replace(view, right_of_way=replace(LISTING, denied=denied)), []
-    source = SimpleNamespace(look=lambda: view, namespace_of=str)
-    dashboard = Dashboard(source, Access(TOKEN), Settings())
-
-    async def ask(namespace, question):
-        asked.append(namespace)
-        return FloorOutcome(Status.DECIDED, '')
-
-    async def post():
-        async with TestClient(TestServer(dashboard.app())) as client:
-            headers = {'Authorization': f'Bearer {token}'}
-            return (await client.post(f'/api/{path}', json=body, headers=headers)).status
-
-    dashboard._context.clients.ask = ask
-    assert (asyncio.run(post()), len(asked)) == (status, status == 200)

@@ -175,17 +175,24 @@ def questions_in(items: tuple[Item, ...]) -> list[PendingApproval]:
     return sorted((each for each in found if each is not None), key=lambda each: each.index)
 
 
-async def answer(
-    swarm: AsyncioKeyValueMethods, question: PendingApproval, yes: bool, timeout: float = REQUEST_S
-) -> str:
-    """Answer a question if it is unchanged; return the reason for failure, or ''."""
-    put = await swarm.put(
+async def put_answer(
+    swarm: AsyncioKeyValueMethods, question: PendingApproval, yes: bool, timeout: float
+) -> KeyChange:
+    """Store an answer, on condition that the question is unchanged."""
+    return await swarm.put(
         question.key,
         (YES if yes else NO) + question.asked,
         lease=question.lease,
         expected_index=question.index,
         timeout=timeout,
     )
+
+
+async def answer(
+    swarm: AsyncioKeyValueMethods, question: PendingApproval, yes: bool, timeout: float = REQUEST_S
+) -> str:
+    """Answer a question if it is unchanged; return the reason for failure, or ''."""
+    put = await put_answer(swarm, question, yes, timeout)
     if put.done:
         return ''
     if put.result in (ResultStatus.CONFLICT, ResultStatus.LEASE_NOT_FOUND):

@@ -7,7 +7,7 @@ import re
 from aiohttp import web
 
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
-from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.console.responses import json_response, refusal
 from swarm_consensus.views.evidence.current_answers import current_answers
 from swarm_consensus.views.evidence.decisions import explain_decision
 from swarm_consensus.views.evidence.ids import DecisionId

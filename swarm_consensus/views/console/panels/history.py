@@ -19,7 +19,7 @@ from swarm_consensus.core.health.machine import MACHINE, MachineReport
 from swarm_consensus.core.ros.node.consensus_diagnostics import parse_diagnostic_extras
 from swarm_consensus.features.fleet.dispatch.messages import PAGE_ITEMS_MAX
 from swarm_consensus.views.console.panel import NO_EVENT_LOG, Panel, PanelContext
-from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.console.responses import json_response, refusal
 from swarm_consensus.views.history.events import LISTED_STREAMS, event_page
 from swarm_consensus.views.history.moment import poses_at, shared_layer_at
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader

@@ -9,8 +9,8 @@ from aiohttp import web
 
 from swarm_consensus.core.base.geometry.occupancy import Rectangle
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
+from swarm_consensus.views.console.responses import refusal
 from swarm_consensus.views.console.scene import SimulationScene
-from swarm_consensus.views.console.web_requests import refusal
 from swarm_consensus.views.fleet_map.floor import floor_of_walls
 from swarm_consensus.views.fleet_map.state import FleetMap
 from swarm_consensus.views.values import SwarmView

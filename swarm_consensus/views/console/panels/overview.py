@@ -4,16 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from itertools import islice
-import uuid
 
-from aiohttp import web
-
-from swarm_consensus.views.console.operation_adapter import DashboardCall
-from swarm_consensus.views.console.panel import CHANGE_S, Collections, Panel
-from swarm_consensus.views.console.web_requests import request_fields
+from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.evidence.ids import decision_id
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
-from swarm_consensus.views.http.resources.fleet import acknowledge_finding
 from swarm_consensus.views.text import network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView, TaskLine, WorkerDuty
 
@@ -41,16 +35,6 @@ class OverviewPanel(Panel):
             'robots': {row.robot: _robot(row) for row in view.robots},
             'decisions': {decision_id(line): _decision(line) for line in newest},
         }
-
-    def routes(self) -> list[web.RouteDef]:
-        """Return the route that acknowledges a finding."""
-        return [web.post('/api/finding/acknowledge', self._acknowledge)]
-
-    async def _acknowledge(self, request: web.Request) -> web.StreamResponse:
-        await self.context.authorize(request)
-        fields = await request_fields(request, code=str, event=int, robot=str)
-        call = DashboardCall(self.context, uuid.uuid4().hex, CHANGE_S, fields.pop('robot', ''))
-        return await call.run(acknowledge_finding, {'code': '', **fields})
 
     def _swarm(self, view: SwarmView) -> Mapping[str, object]:
         findings = alarm_lines(view.findings)

@@ -19,7 +19,7 @@ from swarm_consensus.features.agents.cameras import (
 )
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.console.panel import Collections, Panel
-from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.console.responses import json_response, refusal
 from swarm_consensus.views.detectors import DetectorState
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.robot_reports import RobotDetails

@@ -5,18 +5,17 @@ from __future__ import annotations
 import asyncio
 import math
 import time
-import uuid
 
 from aiohttp import web
 
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.views.console.panel import Panel, PanelContext
-from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.console.responses import json_response
 
 # Timeout of a listing.
 LIST_S = 5.0
-# Timeout of an operator's answer, and of a listing with images.
-ANSWER_S = 10.0
+# Timeout of a listing with images.
+IMAGES_S = 10.0
 # All pages share one listing, which is kept at least this long.
 KEEP_S = 1.0
 # A large listing is kept longer, so that listings cost at most 50 kB/s.
@@ -35,11 +34,7 @@ class SearchesPanel(Panel):
         self._due_s = -math.inf
 
     def routes(self) -> list[web.RouteDef]:
-        return [
-            web.get('/api/searches', self._list),
-            web.get('/api/search/images', self._images),
-            web.post('/api/search/answer', self._answer),
-        ]
+        return [web.get('/api/searches', self._list), web.get('/api/search/images', self._images)]
 
     async def _list(self, request: web.Request) -> web.StreamResponse:
         if scene := self.context.scene:
@@ -56,19 +51,7 @@ class SearchesPanel(Panel):
         await self.context.authorize(request)
         name = request.query.get('question', '')
         _, found = await self.context.ask(
-            '', lambda client: client.search.list(name, images=True, timeout=ANSWER_S)
+            '', lambda client: client.search.list(name, images=True, timeout=IMAGES_S)
         )
         images = found.images if found.has_content else ()
         return json_response({'reason': found.reason, 'images': images})
-
-    async def _answer(self, request: web.Request) -> web.StreamResponse:
-        await self.context.authorize(request)
-        given = await request_fields(request, question=str, label=str, operator=str, request_id=str)
-        # The client's default for the operator would be the account that runs the dashboard.
-        if not (given.get('question') and 'label' in given and given.get('operator', '').strip()):
-            raise refusal(web.HTTPBadRequest, "give 'question', 'label' and 'operator'")
-        # The same id goes to each robot that is tried.
-        given['request_id'] = given.get('request_id') or uuid.uuid4().hex
-        found = await self.context.ask_any(lambda x: x.search.answer(**given, timeout=ANSWER_S))
-        self._due_s = -math.inf
-        return json_response({'status': found.status.name, 'reason': found.reason})

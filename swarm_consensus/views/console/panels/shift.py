@@ -6,7 +6,7 @@ from aiohttp import web
 
 from swarm_consensus.features.fleet.tasks.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
 from swarm_consensus.views.console.panel import Panel
-from swarm_consensus.views.console.web_requests import json_response, refusal
+from swarm_consensus.views.console.responses import json_response, refusal
 from swarm_consensus.views.live.shift_reader import StoredShift, read_figures, shift_summary
 
 

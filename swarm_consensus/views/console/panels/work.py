@@ -23,23 +23,8 @@ from swarm_consensus.client import (
     MissionStatus,
     TaskStatus,
 )
-from swarm_consensus.core.client.cli.arguments import place_or_name
-from swarm_consensus.views.console.operation_adapter import OperationAdapter
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
-from swarm_consensus.views.console.web_requests import (
-    json_response,
-    json_value,
-    refusal,
-    refusal_reason,
-    refuse_reserved,
-)
-from swarm_consensus.views.http.resources.work import (
-    cancel_mission,
-    cancel_task,
-    confirm_task,
-    resolve_task,
-    signal_mission,
-)
+from swarm_consensus.views.console.responses import json_response, refusal, refusal_reason
 from swarm_consensus.views.live.work_follower import mission_line, task_line
 from swarm_consensus.views.mission_timeline import timeline
 from swarm_consensus.views.values import MissionLine, SwarmView, TaskLine, WorkView
@@ -62,20 +47,10 @@ _RECORDED_FIELDS = (
     'ended_at',
     'late',
 )
-_CANCELLED = {'reason': 'cancelled in the dashboard'}
-_ADAPTERS = (
-    OperationAdapter('/api/task/cancel', cancel_task, ('task=name', 'reason'), _CANCELLED),
-    OperationAdapter('/api/task/confirm', confirm_task, ('task=name', 'step'), {'step': ''}),
-    OperationAdapter('/api/task/resolve', resolve_task, ('task=name', 'load', 'at')),
-    OperationAdapter(
-        '/api/mission/signal', signal_mission, ('mission=name', 'name=signal', 'payload')
-    ),
-    OperationAdapter('/api/mission/cancel', cancel_mission, ('mission=name', 'reason'), _CANCELLED),
-)
 
 
 class WorkPanel(Panel):
-    """Serves tasks and missions, and changes them for users who have the token."""
+    """Serves tasks and missions."""
 
     def __init__(self, context: PanelContext) -> None:
         super().__init__(context)
@@ -126,13 +101,7 @@ class WorkPanel(Panel):
             web.get('/api/task', self._task),
             web.get('/api/missions', self._missions),
             web.get('/api/mission', self._mission),
-            *(adapter.route(self.context) for adapter in _ADAPTERS),
-            # Unlike the PUT of /v1/, these two refuse a repeated name.
-            web.post('/api/task/add', self._add_task),
-            web.post('/api/mission/begin', self._begin_mission),
         ]
-
-    # -- reading -----------------------------------------------------------------------------------
 
     async def _current(self) -> WorkView:
         view = self.context.last_view if self.context.watched else None
@@ -219,42 +188,6 @@ class WorkPanel(Panel):
         if len(self._histories) > HISTORIES_MAX:
             del self._histories[next(iter(self._histories))]
         return page.missions[0], history
-
-    # -- changing ----------------------------------------------------------------------------------
-
-    async def _add_task(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(
-            request,
-            ['task'],
-            task=str,
-            x=float,
-            y=float,
-            object=str,
-            location=str,
-            to=str,
-            work=float,
-            priority=int,
-            capabilities=list,
-            robot=str,
-            confirm_pickup=bool,
-            confirm_dropoff=bool,
-            confirm_timeout=float,
-        )
-        if not all(isinstance(each, str) and each for each in fields.get('capabilities', ())):
-            raise refusal(web.HTTPBadRequest, "'capabilities' must be a list of names")
-        refuse_reserved('add_task', fields['task'])
-        if fields.get('object') and fields.get('location'):
-            raise refusal(web.HTTPBadRequest, "give 'object' or 'location', not both")
-        at = fields.pop('object', '') + fields.pop('location', '')
-        fields['to'] = place_or_name(fields.get('to', ''))
-        return await self.context.change(lambda client: client.tasks.add(at=at, **fields))
-
-    async def _begin_mission(self, request: web.Request) -> web.StreamResponse:
-        fields = await self.context.change_fields(
-            request, ['mission', 'name'], mission=str, name=str, input=str
-        )
-        fields['input'] = json_value(fields.get('input', ''), 'input')
-        return await self.context.change(lambda client: client.begin_mission(**fields))
 
 
 def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:

@@ -1,4 +1,4 @@
-"""Decisions, with their level and evidence."""
+"""Decisions, with their level and evidence, and the leader."""
 
 from __future__ import annotations
 
@@ -10,7 +10,12 @@ from msgspec import Meta, Struct
 from swarm_consensus.core.client.decision_watch.changes import has_support_age
 from swarm_consensus.core.client.values import Decision
 from swarm_consensus.core.decide.values.types import ANY_REVISION, Level
-from swarm_consensus.features.fleet.dispatch.documents import InputDocument, MayBeStale, about
+from swarm_consensus.features.fleet.dispatch.documents import (
+    InputDocument,
+    MayBeStale,
+    OptionalName,
+    about,
+)
 from swarm_consensus.views.decision_log import line_of
 from swarm_consensus.views.evidence.decision_lookup import heard_robots
 from swarm_consensus.views.evidence.decisions import explain_line
@@ -18,7 +23,7 @@ from swarm_consensus.views.evidence.explanation import EvidenceQuality
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
-from swarm_consensus.views.http.call import KEY_HEADER, AllowStale, ApiCall, LongName
+from swarm_consensus.views.http.call import KEY_HEADER, AllowStale, ApiCall, LongName, RobotToAsk
 from swarm_consensus.views.http.operation import operation
 from swarm_consensus.views.http.problems import not_found
 
@@ -94,6 +99,18 @@ class DecisionDocument(Struct):
     expired: Annotated[bool, about('Whether it is UNDECIDED because that evidence is too old.')]
 
 
+class TransferInput(InputDocument):
+    """The next leader."""
+
+    target: Annotated[OptionalName, about('A voter. Empty: the fittest one.')] = ''
+
+
+class LeaderDocument(Struct):
+    """The robot that leads."""
+
+    leader: str
+
+
 @operation('GET', '/decisions/{subject}', 'read_decisions:{subject}')
 async def get_decision(
     call: ApiCall, subject: LongName, stale: AllowStale = False
@@ -109,11 +126,13 @@ async def get_decision(
 
 
 @operation('POST', '/decisions/{subject}', 'propose:{subject}', takes_key=True)
-async def propose(call: ApiCall, subject: LongName, body: ProposalInput) -> DecisionDocument:
+async def propose(
+    call: ApiCall, subject: LongName, body: ProposalInput, robot: RobotToAsk = ''
+) -> DecisionDocument:
     """Propose a value. At the level agreed, a retry is safe only with `expected_revision`."""
     revision = ANY_REVISION if body.expected_revision is None else body.expected_revision
-    robot = await call.swarm.connect(changes=True)
-    decision = await robot.ask(
+    session = await call.swarm.connect(changes=True, robot=robot)
+    decision = await session.ask(
         lambda client: client.propose(
             subject,
             body.choice,
@@ -124,7 +143,16 @@ async def propose(call: ApiCall, subject: LongName, body: ProposalInput) -> Deci
         )
     )
     # A retry gets its first result, even if there is a newer decision.
-    return await _document(call, robot.robot, decision, stale=KEY_HEADER in call.request.headers)
+    return await _document(call, session.robot, decision, stale=KEY_HEADER in call.request.headers)
+
+
+@operation('POST', '/leader', 'transfer_leadership')
+async def transfer_leadership(call: ApiCall, body: TransferInput) -> LeaderDocument:
+    """Transfer the leadership to another robot."""
+    outcome = await call.swarm.change(
+        lambda client: client.transfer_leadership(body.target, timeout=SWARM_TIMEOUT_S)
+    )
+    return LeaderDocument(outcome.leader)
 
 
 def estimates_of(decision: Decision) -> dict[str, EstimateDocument]:

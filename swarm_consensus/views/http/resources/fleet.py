@@ -18,16 +18,16 @@ from swarm_consensus.features.fleet.dispatch.documents import (
     about,
 )
 from swarm_consensus.features.stop.client import FleetMotion
-from swarm_consensus.features.stop.protocol.messages import UNNAMED, Motion
-from swarm_consensus.views.console.web_requests import refusal_reason
+from swarm_consensus.features.stop.protocol.messages import PERSON, UNNAMED, Motion
+from swarm_consensus.views.console.responses import refusal_reason
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
 from swarm_consensus.views.http.call import (
     AllowStale,
     ApiCall,
     AppliedChange,
-    ChangeCall,
     LongName,
     ReasonInput,
+    RobotToAsk,
 )
 from swarm_consensus.views.http.operation import operation
 from swarm_consensus.views.http.problems import ProblemCode, ProblemError
@@ -35,6 +35,7 @@ from swarm_consensus.views.http.resources.robots import fleet_listing
 from swarm_consensus.views.text import NO_ROBOT
 
 _Concerned = Annotated[str, about('The task, mission, robot, area or charger that it concerns.')]
+_ByPerson = Annotated[bool, about("Make a person's stop, whose release needs `all`.")]
 _Event = Annotated[int, about('If above 0, the finding can be acknowledged.')]
 
 
@@ -54,6 +55,7 @@ class StopDocument(Struct):
     stops: Annotated[tuple[str, ...], about('After a POST, its own stop; otherwise all.')]
     at_rest: Annotated[bool, about('Whether every robot has reported that it is at rest.')]
     not_at_rest: Annotated[tuple[str, ...], about('The robots that have not reported that.')]
+    motion: Annotated[dict[str, str | None], about('By robot; null if it has not answered.')]
     may_be_stale: Annotated[bool, about('Whether a robot has not answered.')]
     other_stops: Annotated[tuple[str, ...], about('After a POST, the stops of other callers.')] = ()
 
@@ -102,29 +104,32 @@ async def get_fleet(call: ApiCall, stale: AllowStale = False) -> FleetDocument:
 
 
 @operation('POST', '/fleet/park', 'park_all', takes_key=True)
-async def park_all(call: ChangeCall, body: ReasonInput) -> AppliedChange:
+async def park_all(call: ApiCall, body: ReasonInput) -> AppliedChange:
     """Send every robot to the nearest parking spot, with its load."""
     return await call.apply(lambda client: client.controls.park_all, body.reason)
 
 
 @operation('POST', '/fleet/park/release', 'release_parked', takes_key=True)
-async def release_parked(call: ChangeCall) -> AppliedChange:
+async def release_parked(call: ApiCall) -> AppliedChange:
     """Let the parked robots work again."""
     return await call.apply(lambda client: client.controls.release)
 
 
 @operation('POST', '/fleet/stop', STOP_ROBOTS)
-async def stop_robots(call: ApiCall) -> StopDocument:
+async def stop_robots(call: ApiCall, person: _ByPerson = False) -> StopDocument:
     """Stop all robots until a release. This needs no quorum, and every token may do it."""
     # Programs may share a token, so each request is a caller of its own.
-    motion = await _answered(call.swarm.context.stop_robots(UNNAMED), ProblemCode.OUTCOME_UNKNOWN)
+    owner = PERSON if person else UNNAMED
+    motion = await _answered(call.swarm.context.stop_robots(owner), ProblemCode.OUTCOME_UNKNOWN)
     return _stop_document(motion, motion.other_stops)
 
 
 @operation('GET', '/fleet/stop', 'read_status')
 async def get_stops(call: ApiCall) -> StopDocument:
     """Read the stops in force, and whether the robots are at rest."""
-    motion = call.swarm.context.ask_any(lambda client: client.fleet.motion())
+    context = call.swarm.context
+    view = await call.swarm.view()
+    motion = context.ask_in_turn(context.clients, view, lambda client: client.fleet.motion())
     return _stop_document(await _answered(motion, ProblemCode.UNAVAILABLE), ())
 
 
@@ -140,8 +145,9 @@ async def _answered(asked: Awaitable[FleetMotion], unanswered: ProblemCode) -> F
 
 def _stop_document(motion: FleetMotion, other_stops: tuple[str, ...]) -> StopDocument:
     moving = tuple(each.robot for each in motion.robots if each.motion is not Motion.AT_REST)
-    is_incomplete = any(each.motion is None for each in motion.robots)
-    return StopDocument(motion.stops, motion.at_rest, moving, is_incomplete, other_stops)
+    names = {x.robot: None if x.motion is None else x.motion.name for x in motion.robots}
+    is_incomplete = None in names.values()
+    return StopDocument(motion.stops, motion.at_rest, moving, names, is_incomplete, other_stops)
 
 
 @operation('POST', '/fleet/stop/release', 'release_stop')
@@ -168,7 +174,13 @@ async def list_findings(call: ApiCall) -> FindingPage:
 
 @operation('POST', '/findings/{code}/acknowledge', 'acknowledge_finding', takes_key=True)
 async def acknowledge_finding(
-    call: ChangeCall, code: WorkName, body: AcknowledgementInput
+    call: ApiCall, code: WorkName, body: AcknowledgementInput, robot: RobotToAsk = ''
 ) -> AppliedChange:
-    """Acknowledge a finding about past events."""
-    return await call.apply(lambda client: client.acknowledge, code, event=body.event)
+    """Acknowledge a finding about past events. One about a single robot needs that `robot`."""
+    outcome = await call.swarm.change(
+        lambda client: client.acknowledge(
+            code, event=body.event, timeout=SWARM_TIMEOUT_S, request_id=call.request_id
+        ),
+        robot,
+    )
+    return AppliedChange(outcome.reason)

@@ -16,7 +16,7 @@ from swarm_consensus.features.fleet.dispatch.documents import (
 )
 from swarm_consensus.features.fleet.site.locations import NO_SITE
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
-from swarm_consensus.views.http.call import AllowStale, ApiCall, AppliedChange, ChangeCall
+from swarm_consensus.views.http.call import AllowStale, ApiCall, AppliedChange
 from swarm_consensus.views.http.operation import operation
 from swarm_consensus.views.http.resources.robots import fleet_listing
 
@@ -64,7 +64,7 @@ async def list_locations(call: ApiCall, stale: AllowStale = False) -> LocationPa
 
 
 @operation('POST', '/locations/{name}', 'change_location:{name}', takes_key=True)
-async def add_location(call: ChangeCall, name: WorkName, body: LocationInput) -> AppliedChange:
+async def add_location(call: ApiCall, name: WorkName, body: LocationInput) -> AppliedChange:
     """Add a location."""
     return await call.apply(
         lambda client: client.controls.add_location, name, (body.x, body.y), heading=body.heading
@@ -73,7 +73,7 @@ async def add_location(call: ChangeCall, name: WorkName, body: LocationInput) ->
 
 @operation('POST', '/locations/{name}/move', 'change_location:{name}', takes_key=True)
 async def move_location(
-    call: ChangeCall, name: WorkName, body: LocationInput, force: _Force = False
+    call: ApiCall, name: WorkName, body: LocationInput, force: _Force = False
 ) -> AppliedChange:
     """Move a location."""
     at = body.x, body.y
@@ -83,6 +83,6 @@ async def move_location(
 
 
 @operation('DELETE', '/locations/{name}', 'change_location:{name}', takes_key=True)
-async def remove_location(call: ChangeCall, name: WorkName, force: _Force = False) -> AppliedChange:
+async def remove_location(call: ApiCall, name: WorkName, force: _Force = False) -> AppliedChange:
     """Remove a location."""
     return await call.apply(lambda client: client.controls.remove_location, name, force=force)

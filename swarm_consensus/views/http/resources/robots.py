@@ -19,13 +19,7 @@ from swarm_consensus.features.fleet.dispatch.documents import (
 from swarm_consensus.features.fleet.tasks.protocol.explanations import WorkerActivity, WorkerSummary
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import shown_capabilities
 from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S, RobotSession
-from swarm_consensus.views.http.call import (
-    AllowStale,
-    ApiCall,
-    AppliedChange,
-    ChangeCall,
-    ReasonText,
-)
+from swarm_consensus.views.http.call import AllowStale, ApiCall, AppliedChange, ReasonText
 from swarm_consensus.views.http.operation import operation
 from swarm_consensus.views.http.problems import not_found
 from swarm_consensus.views.values import RobotRow
@@ -138,7 +132,7 @@ def _document(summary: RobotSummary, worker: WorkerSummary | None, stale: bool) 
 
 @operation('POST', '/robots/{name}/out-of-service', 'order_robot:{name}', takes_key=True)
 async def take_out_of_service(
-    call: ChangeCall, name: WorkName, body: OutOfServiceInput
+    call: ApiCall, name: WorkName, body: OutOfServiceInput
 ) -> AppliedChange:
     """Let a robot finish its work and park. It takes no tasks until it is back in service."""
     return await call.apply(
@@ -150,19 +144,19 @@ async def take_out_of_service(
 
 
 @operation('POST', '/robots/{name}/in-service', 'order_robot:{name}', takes_key=True)
-async def put_in_service(call: ChangeCall, name: WorkName) -> AppliedChange:
+async def put_in_service(call: ApiCall, name: WorkName) -> AppliedChange:
     """End the order of a robot, so that it takes tasks again."""
     return await call.apply(lambda client: client.controls.in_service, name)
 
 
 @operation('POST', '/robots/{name}/charge', 'order_robot:{name}', takes_key=True)
-async def send_to_charge(call: ChangeCall, name: WorkName, body: ChargeInput) -> AppliedChange:
+async def send_to_charge(call: ApiCall, name: WorkName, body: ChargeInput) -> AppliedChange:
     """Let a robot finish its work, and charge until it is nearly full."""
     return await call.apply(lambda client: client.controls.charge, name, hand_back=body.hand_back)
 
 
 @operation('POST', '/robots/{name}/go-to', 'order_robot:{name}', takes_key=True)
-async def send_to_place(call: ChangeCall, name: WorkName, body: GoToInput) -> AppliedChange:
+async def send_to_place(call: ApiCall, name: WorkName, body: GoToInput) -> AppliedChange:
     """Take a robot out of service, and send it to a place."""
     at = plain_place(body.at)
     return await call.apply(
@@ -171,6 +165,6 @@ async def send_to_place(call: ChangeCall, name: WorkName, body: GoToInput) -> Ap
 
 
 @operation('POST', '/robots/{name}/manual', 'drive_by_hand', takes_key=True)
-async def set_manual(call: ChangeCall, name: WorkName, body: ManualInput) -> AppliedChange:
+async def set_manual(call: ApiCall, name: WorkName, body: ManualInput) -> AppliedChange:
     """Take a robot out of right of way so that a person can drive it, or put it back."""
     return await call.apply(lambda client: client.routes.set_manual, name, body.manual)

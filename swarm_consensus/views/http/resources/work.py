@@ -31,7 +31,6 @@ from swarm_consensus.views.http.call import (
     AllowStale,
     ApiCall,
     AppliedChange,
-    ChangeCall,
     LongName,
     OptionalLongName,
     PageSize,
@@ -120,19 +119,19 @@ async def list_tasks(
 
 
 @operation('POST', '/tasks/{name}/cancel', 'cancel_task:{name}', takes_key=True)
-async def cancel_task(call: ChangeCall, name: WorkName, body: ReasonInput) -> AppliedChange:
+async def cancel_task(call: ApiCall, name: WorkName, body: ReasonInput) -> AppliedChange:
     """Cancel a task. It ends once its robots have stopped, and its load is resolved."""
     return await call.apply(lambda client: client.tasks.cancel, name, body.reason)
 
 
 @operation('POST', '/tasks/{name}/confirm', 'confirm_step:{name}', takes_key=True)
-async def confirm_task(call: ChangeCall, name: WorkName, body: ConfirmationInput) -> AppliedChange:
+async def confirm_task(call: ApiCall, name: WorkName, body: ConfirmationInput) -> AppliedChange:
     """Confirm the step that a transport awaits."""
     return await call.apply(lambda client: client.tasks.confirm, name, body.step)
 
 
 @operation('POST', '/tasks/{name}/resolve', 'resolve_transport:{name}', takes_key=True)
-async def resolve_task(call: ChangeCall, name: WorkName, body: ResolutionInput) -> AppliedChange:
+async def resolve_task(call: ApiCall, name: WorkName, body: ResolutionInput) -> AppliedChange:
     """Say where the load of a transport is, after its robot was lost or could not deliver it."""
     load = LoadResolution[body.load]
     at = plain_place(body.at or '')
@@ -171,14 +170,14 @@ async def list_missions(
 
 @operation('POST', '/missions/{name}/signals/{signal}', 'signal_mission:{name}', takes_key=True)
 async def signal_mission(
-    call: ChangeCall, name: LongName, signal: WorkName, body: SignalInput
+    call: ApiCall, name: LongName, signal: WorkName, body: SignalInput
 ) -> AppliedChange:
     """Send a signal. Without an Idempotency-Key, a retry sends another one."""
     return await call.apply(lambda client: client.signal_mission, name, signal, body.payload)
 
 
 @operation('POST', '/missions/{name}/cancel', 'cancel_mission:{name}', takes_key=True)
-async def cancel_mission(call: ChangeCall, name: LongName, body: ReasonInput) -> AppliedChange:
+async def cancel_mission(call: ApiCall, name: LongName, body: ReasonInput) -> AppliedChange:
     """Ask a mission to end."""
     return await call.apply(lambda client: client.cancel_mission, name, body.reason)
 

@@ -1,16 +1,16 @@
 // Requests to the dashboard, with the token that the user has entered.
-// The page uses /api, not /v1: only /api tries the other robots when the leader is unreachable, has no
-// rate limit that scripts share, and takes names such as `..`, which a browser removes from a path.
+// The page reads from /api, and makes its changes through /v1.
 
 import { address } from './address.js';
 
 const TIMEOUT_MS = 30_000;
 
 export class ApiError extends Error {
-  /** `status` is the HTTP status, or 0 if there was no response. */
-  constructor(message, status) {
+  /** `status` is the HTTP status, or 0 if there was no response. `code` is that of a problem of /v1. */
+  constructor(message, status, code = '') {
     super(message);
     this.status = status;
+    this.code = code;
   }
 }
 
@@ -46,16 +46,16 @@ export async function request(path, { headers = {}, ...settings } = {}) {
   try {
     response = await fetch(address(path), {
       signal: AbortSignal.timeout(TIMEOUT_MS),
-      headers: token ? { Authorization: `Bearer ${token}`, ...headers } : headers,
+      headers: token ? { Authorization: `Bearer ${token}`, 'Swarm-Page': '1', ...headers } : headers,
       ...settings,
     });
   } catch (error) {
     throw new ApiError(`no answer from the dashboard: ${error.message}`, 0);
   }
   if (response.ok) return response;
-  const json = response.headers.get('Content-Type')?.startsWith('application/json');
-  const reason = json ? (await parse(response)).error : '';
-  throw new ApiError(reason || `${response.status} ${response.statusText}`, response.status);
+  const json = /^application\/(problem\+)?json/.test(response.headers.get('Content-Type'));
+  const { error, detail, code } = json ? await parse(response) : {};
+  throw new ApiError(error || detail || `${response.status} ${response.statusText}`, response.status, code);
 }
 
 async function parse(response) {
@@ -68,9 +68,28 @@ async function parse(response) {
 
 export const get = async (path) => parse(await request(path));
 
-export async function post(path, body = {}) {
-  const headers = { 'Content-Type': 'application/json' };
-  return parse(await request(path, { method: 'POST', headers, body: JSON.stringify(body) }));
+/**
+ * Return a path of /v1. Each of `values` replaces its `{key}` in the route, or else is a query parameter.
+ * An unusual name goes into the query too: a browser removes `..` from a path, and a proxy may decode a slash.
+ */
+export function v1(route, values = {}) {
+  const query = new URLSearchParams(values);
+  const path = route.replace(/\{(\w+)\}/g, (_, key) => {
+    if (!/^[\w-]+$/.test(values[key])) return '-';
+    query.delete(key);
+    return values[key];
+  });
+  return `/v1/${path}${String(query) && `?${query}`}`;
+}
+
+/**
+ * Send a change, and return the fields of the response with `created`, which is true for the status 201.
+ * `body` is an object or JSON text. Equal requests with the same `key` are applied once.
+ */
+export async function change({ method = 'POST', path, body = {}, key }) {
+  const headers = { 'Content-Type': 'application/json', ...(key && { 'Idempotency-Key': key }) };
+  const response = await request(path, { method, headers, body: typeof body === 'string' ? body : JSON.stringify(body) });
+  return { ...await parse(response), created: response.status === 201 };
 }
 
 /**

@@ -1,6 +1,6 @@
 // The consensus page. It follows its own collections, only while it is shown.
 
-import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
+import { ApiError, access, change, mayChange, v1, watchAccess, whyReadOnly } from './api.js';
 import { chip, folding, make, options, row, table, update } from './elements.js';
 import { clock, confidenceText, grouped, percent, rate } from './format.js';
 import { createGraph } from './graph.js';
@@ -184,16 +184,16 @@ function createForms() {
   const answer = make('output', '', '', { id: 'answer' });
   const hint = note('');
 
-  function form(content, path, body, describe) {
+  function form(content, request, describe) {
     const element = make('form', content, 'stack');
     element.onsubmit = async (event) => {
       event.preventDefault();
       const say = (tone, text) => update(answer, make('p', text, `notice ${tone}`));
       say('busy', 'Waiting for the robots.');
       try {
-        const response = await post(path, body());
-        if (response.status === 'DECIDED') say('good', describe(response));
-        else say('bad', `${response.status}: ${response.reason}`);
+        const response = await change(request());
+        if (response.status === 'LOW_CONFIDENCE') say('bad', `${response.status}: ${response.reason}`);
+        else say('good', describe(response));
       } catch (error) {
         if (!(error instanceof ApiError)) throw error;
         say('bad', error.message);
@@ -204,10 +204,10 @@ function createForms() {
 
   const element = card('changes', 'Change', hint, make('div', [
     form([field('Subject', subject), known, field('Choice', choice), field('Robot to ask', robot), buttons[0]],
-      '/api/propose', () => ({ subject: subject.value, choice: choice.value, robot: robot.value }),
+      () => ({ path: v1('decisions/{subject}', { subject: subject.value, robot: robot.value }), body: { choice: choice.value } }),
       (done) => `DECIDED: ${done.subject} = ${done.choice}, revision ${done.revision}, ${done.level}`
         + (done.index ? ` at ${done.index}` : '')),
-    form([field('New leader', target), buttons[1]], '/api/transfer', () => ({ target: target.value }),
+    form([field('New leader', target), buttons[1]], () => ({ path: v1('leader'), body: { target: target.value } }),
       (done) => `${done.leader} leads`),
     answer,
   ], 'stack'));

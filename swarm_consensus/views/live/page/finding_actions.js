@@ -1,5 +1,6 @@
 // The buttons of the findings on which an operator can act. The others are about machines and files.
 
+import { v1 } from './api.js';
 import { button } from './elements.js';
 import { BUTTON_OF_CODE } from './finding_buttons.js';
 import { floorButton } from './map_floor_forms.js';
@@ -18,10 +19,9 @@ const reopenButton = (id) => floorButton({ kind: 'area', id, note: collection('a
 const clearButton = (id) => floorButton({ kind: 'robot', id, way: collection('ways').get(id) ?? { state: 'lost', place: 'at an unknown place' } });
 
 const freeButton = (charger) => changeButton(`Free ${charger}`, () => formDialog(`Free ${charger}`, {
-  path: '/api/charger/free',
   fields: [checkbox(`I have seen that no robot is at ${charger}.`, 'seen', { required: true })],
   submit: ['Free the charger', 'primary'],
-  body: () => ({ charger }),
+  request: () => ({ path: v1('chargers/{name}/free', { name: charger }) }),
 }));
 
 // `about` is a task, mission, robot, area or charger.

@@ -1,6 +1,7 @@
 // The buttons and dialogs that add, move and remove a location.
 
 import { address } from './address.js';
+import { v1 } from './api.js';
 import { make } from './elements.js';
 import { collection } from './store.js';
 import { changeButton, checkbox, choice, field, formDialog } from './work_forms.js';
@@ -21,32 +22,29 @@ function poseFields({ x, y, yaw }) {
   ];
 }
 
-const placed = ({ name, x, y, heading }) => (
-  { name: name.trim(), x: Number(x), y: Number(y), heading: heading === '' ? undefined : heading * DEGREE });
+const placed = ({ x, y, heading }) => ({ x: Number(x), y: Number(y), heading: heading === '' ? undefined : heading * DEGREE });
 
 const addLocation = (pose) => formDialog('Add a location', {
-  path: '/api/location/add',
   fields: [field('Name', 'name', { required: true }), poseFields(pose), yamlLink()],
   submit: ['Add location', 'primary'],
-  body: placed,
+  request: (values) => ({ path: v1('locations/{name}', { name: values.name.trim() }), body: placed(values) }),
 });
 
 const moveLocation = (pose) => formDialog('Move a location', {
-  path: '/api/location/move',
   fields: [
     choice('Location', 'name', [['', 'Choose…'], ...movable().map((name) => [name, name])], { required: true }),
     poseFields(pose),
     checkbox('Force it, even if tasks use it', 'force'),
   ],
   submit: ['Move location', 'primary'],
-  body: (values) => ({ ...placed(values), force: Boolean(values.force) }),
+  request: ({ name, force, ...values }) => (
+    { path: v1('locations/{name}/move', { name, force: Boolean(force) }), body: placed(values) }),
 });
 
 const removeLocation = (name) => formDialog(`Remove ${name}`, {
-  path: '/api/location/remove',
   fields: [checkbox('Force it, even if tasks or schedules use it', 'force'), yamlLink()],
   submit: ['Remove location', 'danger'],
-  body: ({ force }) => ({ name, force: Boolean(force) }),
+  request: ({ force }) => ({ method: 'DELETE', path: v1('locations/{name}', { name, force: Boolean(force) }) }),
 });
 
 /** Return the buttons for a `{location}`, or for a place `{x, y}` with an optional `yaw`. */

@@ -1,6 +1,6 @@
 // The buttons and dialogs that close and reopen an area, and clear a lost robot.
 
-import { mayChange } from './api.js';
+import { mayChange, v1 } from './api.js';
 import { button, make } from './elements.js';
 import { collection } from './store.js';
 import { checkbox, field, formDialog, randomHex } from './work_forms.js';
@@ -15,7 +15,6 @@ function may(right) {
 function closeArea({ x, y }) {
   const corner = (value, at) => field(CORNERS[at], `c${at}`, { type: 'number', step: 'any', required: true, value: value.toFixed(1) });
   formDialog('Close an area', {
-    path: '/api/area/close',
     fields: [
       field('Name', 'area', { required: true, value: `area_${randomHex(2)}` }),
       make('div', [x - 1, y - 1, x + 1, y + 1].map(corner), 'work-pair'),
@@ -23,27 +22,28 @@ function closeArea({ x, y }) {
       make('p', 'Robots may still drive on floor that they hold. Stop them before people enter.', 'notice warn'),
     ],
     submit: ['Close the area', 'primary'],
-    body: (values) => ({ area: values.area, why: values.why, corners: CORNERS.map((_, at) => Number(values[`c${at}`])) }),
+    request: (values) => ({
+      path: v1('areas/{name}', { name: values.area }),
+      body: { reason: values.why, corners: CORNERS.map((_, at) => Number(values[`c${at}`])) },
+    }),
   });
 }
 
 const confirmation = (text) => checkbox(text, 'confirmed', { required: true });
 
 const reopenArea = ({ id, note }) => formDialog(`Reopen ${id}`, {
-  path: '/api/area/reopen',
   fields: [note && make('p', `Closed because of: ${note}`), confirmation('Robots may drive there again.')],
   submit: ['Reopen the area', 'primary'],
-  body: () => ({ area: id }),
+  request: () => ({ method: 'DELETE', path: v1('areas/{name}', { name: id }) }),
 });
 
 const clearRobot = ({ id, way }) => formDialog(`Clear ${id}`, {
-  path: '/api/robot/clear',
   fields: [
     make('p', `Other robots will drive on the floor that ${id} holds, which ends ${way.place}.`, 'notice warn'),
     confirmation(`I have seen that ${id} is switched off and no longer there.`),
   ],
   submit: ['Clear the robot', 'primary'],
-  body: () => ({ robot: id, removed: true }),
+  request: () => ({ path: v1('robots/{name}/clear', { name: id }), body: { removed: true } }),
 });
 
 /** Return the button for a mark or an {x, y}, or null if the user can change nothing there. */

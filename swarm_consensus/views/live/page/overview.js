@@ -1,6 +1,6 @@
 // The state of the connection, and the column of the first screen: headline, findings, robots, decisions.
 
-import { ApiError, access, mayChange, post, watchAccess } from './api.js';
+import { ApiError, access, change, mayChange, v1, watchAccess } from './api.js';
 import { button, byId, chip, folding, make, update } from './elements.js';
 import { hasWork } from './features.js';
 import { findingButtons } from './finding_actions.js';
@@ -104,8 +104,8 @@ const acknowledgements = new Map();
 async function acknowledge(code, event, robot) {
   let note;
   try {
-    const { status, reason } = await post('/api/finding/acknowledge', { code, event, robot });
-    note = status === 'DECIDED' ? 'Acknowledged.' : `Not confirmed: ${reason}`;
+    await change({ path: v1('findings/{code}/acknowledge', { code, robot }), body: { event } });
+    note = 'Acknowledged.';
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     note = `Not confirmed: ${error.message}`;

@@ -1,6 +1,6 @@
 // The button "Park all", and the bar that shows which robots have arrived.
 
-import { access, watchAccess } from './api.js';
+import { access, v1, watchAccess } from './api.js';
 import { byId, chip, make, update } from './elements.js';
 import { byName, counted, listed } from './format.js';
 import { prose } from './prose.js';
@@ -12,7 +12,7 @@ const NAMES_SHOWN = 10;
 const GROUPS = [['failed', 'Cannot park', 'bad'], ['unknown', 'Unknown', 'unknown'],
   ['under_way', 'On the way', 'busy'], ['arrived', 'Parked', 'good']];
 
-export const releaseParked = () => sendNow('Release the parked robots', '/api/park/release', {});
+export const releaseParked = () => sendNow('Release the parked robots', v1('fleet/park/release'));
 
 function draw() {
   const fleet = collection('fleet').get('');
@@ -31,7 +31,7 @@ function draw() {
 }
 
 export function startPark() {
-  byId('park').onclick = () => sendNow('Park all robots', '/api/park', {});
+  byId('park').onclick = () => sendNow('Park all robots', v1('fleet/park'));
   byId('unpark').onclick = releaseParked;
   watchAccess(draw);
   watch(['fleet', 'orders', 'connection'], draw);

@@ -1,6 +1,6 @@
 // Changes that assistants have requested and that a person must confirm.
 
-import { ApiError, mayChange, poll, post } from './api.js';
+import { ApiError, change, get, mayChange, poll, v1 } from './api.js';
 import { button, byId, make } from './elements.js';
 import { collection, connected } from './store.js';
 import { setNeeds } from './summary.js';
@@ -21,10 +21,14 @@ async function answer({ key, index }, word) {
   const entry = shown.get(key);
   end(entry, 'Waiting for the robots.');
   try {
-    const { reason } = await post('/api/answer', { key, index, yes: word === 'Yes' });
-    entry.output.textContent = reason || word;
+    await change({ path: v1('approvals/{key}', { key }), body: { index, yes: word === 'Yes' } });
+    entry.output.textContent = word;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
+    if (error.code === 'wrong-state') {
+      entry.output.textContent = error.message;
+      return;
+    }
     entry.output.textContent = `Not confirmed: ${error.message}`;
     entry.open = true;
     for (const each of entry.buttons) each.disabled = false;
@@ -46,7 +50,7 @@ function add(question) {
   }, READING_MS);
 }
 
-function show({ questions }) {
+function show({ items: questions }) {
   const waiting = new Set(questions.map(({ key }) => key));
   for (const [key, entry] of shown) {
     if (entry.open && !waiting.has(key)) end(entry, 'No longer pending.');
@@ -70,7 +74,7 @@ function showProblem(error) {
 function load() {
   const heard = [...collection('robots').values()].some((robot) => robot.heard);
   const possible = mayChange() && connected && heard && !collection('swarm').get('').in_process;
-  return possible ? post('/api/questions') : { questions: [] };
+  return possible ? get(v1('approvals')) : { items: [] };
 }
 
 export function startQuestions() {

@@ -1,26 +1,29 @@
 // The buttons and dialogs for one robot.
 
+import { v1 } from './api.js';
 import { make } from './elements.js';
 import { locationButtons } from './location_forms.js';
 import { collection } from './store.js';
-import { changeButton, checkbox, field, formDialog, placeField, sendNow } from './work_forms.js';
+import { changeButton, checkbox, field, formDialog, placeField, placeOf, sendNow } from './work_forms.js';
+
+const orderPath = (name, order) => v1(`robots/{name}/${order}`, { name });
 
 function orderButton(robot, text, order, fields) {
   return collection('fleet').has('') && changeButton(text, () => formDialog(`${text}: ${robot}`, {
-    path: `/api/robot/${order}`,
     fields: [fields(), checkbox('Hand back its task at once; a load is still delivered', 'hand_back')],
     submit: [text, 'primary'],
     showsWarning: true,
-    body: (values) => ({ ...values, robot, hand_back: Boolean(values.hand_back) }),
+    request: ({ why, at, hand_back: handsBack }) => (
+      { path: orderPath(robot, order), body: { reason: why, at: at && placeOf(at), hand_back: Boolean(handsBack) } }),
   }));
 }
 
 /** Return the button that takes a robot out of service, or that ends its order. */
 export function serviceButton(robot) {
   if (collection('orders').get(robot)?.order) {
-    return changeButton('Put back in service', () => sendNow(`Put ${robot} back in service`, '/api/robot/in_service', { robot }));
+    return changeButton('Put back in service', () => sendNow(`Put ${robot} back in service`, orderPath(robot, 'in-service')));
   }
-  return orderButton(robot, 'Take out of service', 'out_of_service', () => [
+  return orderButton(robot, 'Take out of service', 'out-of-service', () => [
     field('Reason (optional)', 'why'),
     make('p', 'It finishes its work and parks. It may still make way for others, so switch it off before you work on it.', 'muted'),
   ]);
@@ -38,10 +41,9 @@ export function manualButton(robot) {
   const effect = manual ? 'It may then leave its route. While its position is unknown, all robots wait.'
     : 'It may then drive off by itself.';
   return summary && changeButton(text, () => formDialog(`${text}: ${robot}`, {
-    path: '/api/robot/manual',
     fields: [make('p', effect, 'notice warn')],
     submit: [text, 'primary'],
-    body: () => ({ robot, manual }),
+    request: () => ({ path: orderPath(robot, 'manual'), body: { manual } }),
   }));
 }
 
@@ -50,7 +52,7 @@ export function robotButtons(robot) {
   return [
     serviceButton(robot),
     chargeButton(robot),
-    orderButton(robot, 'Go to a location', 'go_to', () => [
+    orderButton(robot, 'Go to a location', 'go-to', () => [
       placeField('Location, or x, y in m', 'at', { required: true }),
       make('p', 'It stays there until you put it back in service.', 'muted'),
     ]),

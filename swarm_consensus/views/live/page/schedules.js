@@ -1,6 +1,6 @@
 // The schedules with their next occurrences.
 
-import { ApiError, get, mayChange, poll, post, whyReadOnly } from './api.js';
+import { ApiError, change, get, mayChange, poll, v1, whyReadOnly } from './api.js';
 import { button, chip, make, row, table, update } from './elements.js';
 import { link, page } from './router.js';
 import { missionField } from './work_actions.js';
@@ -17,7 +17,6 @@ function definition({ daily, ...values }) {
 }
 
 const createSchedule = () => formDialog('Create a schedule', {
-  path: '/api/schedule/create',
   fields: [
     field('Name', 'name', { required: true }),
     make('div', [field('Every, such as 15 min', 'every'), field('Or daily at (your time)', 'daily', { type: 'time' })], 'work-pair'),
@@ -27,14 +26,13 @@ const createSchedule = () => formDialog('Create a schedule', {
     field('Input of the mission as JSON (optional)', 'input'),
   ],
   submit: ['Create schedule', 'primary'],
-  body: ({ name, ...values }) => ({ name: name.trim(), definition: definition(values) }),
+  request: ({ name, ...values }) => ({ path: v1('schedules/{name}', { name: name.trim() }), body: { definition: definition(values) } }),
 });
 
 const deleteSchedule = (name) => formDialog(`Delete ${name}`, {
-  path: '/api/schedule/delete',
   fields: [make('p', 'The missions and tasks that it has begun go on.')],
   submit: ['Delete schedule', 'danger'],
-  body: () => ({ name }),
+  request: () => ({ method: 'DELETE', path: v1('schedules/{name}', { name }) }),
 });
 
 page('schedules', 'Schedules', (element) => {
@@ -45,8 +43,8 @@ page('schedules', 'Schedules', (element) => {
   const control = (text, name) => button(text, async () => {
     result.textContent = 'Waiting for the robots.';
     try {
-      const { status, reason } = await post(`/api/schedule/${text.toLowerCase()}`, { name });
-      result.textContent = `${text} ${name}: ${status === 'DECIDED' ? 'accepted' : `${status}, ${reason}`}`;
+      await change({ path: v1(`schedules/{name}/${text.toLowerCase()}`, { name }) });
+      result.textContent = `${text} ${name}: accepted`;
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       result.textContent = `${text} ${name}: not confirmed, ${error.message}`;

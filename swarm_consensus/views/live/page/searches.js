@@ -1,6 +1,6 @@
 // Searches, and the questions about uncertain objects.
 
-import { get, mayChange, poll } from './api.js';
+import { get, mayChange, poll, v1 } from './api.js';
 import { button, chip, facts, folding, make, row, table, update } from './elements.js';
 import { confidenceText, duration } from './format.js';
 import { coordinates } from './map_legend.js';
@@ -86,13 +86,15 @@ function answerForm(question) {
   const nothing = make('input', '', '', { type: 'checkbox' });
   nothing.onchange = () => { label.lastChild.disabled = nothing.checked; };
   return actionForm({
-    path: '/api/search/answer',
     fields: [label, make('label', [nothing, ' Nothing is there']), field('Your name', 'operator', { ...text, value: operator })],
     submit: ['Answer', 'primary'],
-    body: (values) => ({ question, label: nothing.checked ? '' : values.label.trim(), operator: values.operator.trim() }),
+    request: (values) => ({
+      path: v1('questions/{name}/answer', { name: question }),
+      body: { label: nothing.checked ? '' : values.label.trim(), operator: values.operator.trim() },
+    }),
     done: 'The answer is recorded.',
-    onDone(request) {
-      ({ operator } = request);
+    onDone(values) {
+      operator = values.operator.trim();
       nothing.onchange();
     },
   });

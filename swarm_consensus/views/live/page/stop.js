@@ -1,6 +1,6 @@
 // The stop button, and the bar that shows the stops in force and the result of the last request.
 
-import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
+import { ApiError, access, change, mayChange, v1, watchAccess, whyReadOnly } from './api.js';
 import { byId, chip, update } from './elements.js';
 import { clock } from './format.js';
 import { prose, stopOrigins } from './prose.js';
@@ -34,7 +34,7 @@ function report(state) {
   draw();
 }
 
-async function send(name, body, describe) {
+async function send(name, request, describe) {
   const number = ++requests;
   if (!mayChange()) {
     report({ tone: 'bad', title: `${name} not sent`, text: 'Enter the token first.' });
@@ -44,7 +44,7 @@ async function send(name, body, describe) {
   report({ tone: 'busy', title: `${name} requested`, text: 'Waiting for the robots.' });
   let outcome;
   try {
-    outcome = describe(await post(`/api/${name.toLowerCase()}`, body));
+    outcome = describe(await change(request));
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     outcome = { tone: 'bad', title: `${name} not confirmed`, text: error.message };
@@ -52,17 +52,18 @@ async function send(name, body, describe) {
   if (number === requests) report(outcome);
 }
 
-function describeStop({ status, reason }) {
+function describeStop({ at_rest: atRest, not_at_rest: moving, motion }) {
   const time = `at ${clock(now())}`;
-  return status === 'DECIDED'
+  const states = moving.map((robot) => `${robot} ${motion[robot] ?? 'NOT HEARD'}`).join(', ');
+  return atRest
     ? { tone: 'good', title: 'All robots at rest', text: time, endsWith: 'release' }
-    : { tone: 'bad', title: 'Not all at rest', text: `${time}: ${reason}`, endsWith: 'release' };
+    : { tone: 'bad', title: 'Not all at rest', text: `${time}: ${states}`, endsWith: 'release' };
 }
 
-function describeRelease({ status, reason, stops: released }) {
-  return status === 'DECIDED'
-    ? { tone: 'good', title: 'Released', text: `at ${clock(now())}${released.length ? `: the stop ${stopOrigins(released)}` : ''}`, endsWith: 'stop' }
-    : { tone: 'bad', title: 'Release not confirmed', text: `${status}: ${reason}` };
+function release() {
+  const origins = stopOrigins(stops);
+  return send('Release', { path: v1('fleet/stop/release'), body: { stops, all: true } },
+    () => ({ tone: 'good', title: 'Released', text: `at ${clock(now())}: the stop ${origins}`, endsWith: 'stop' }));
 }
 
 function followStops() {
@@ -76,8 +77,8 @@ function followStops() {
 
 export function startStop() {
   // The button stays enabled without a connection: the request may still get through.
-  byId('stop').onclick = () => send('Stop', {}, describeStop);
-  byId('release').onclick = () => send('Release', { stops }, describeRelease);
+  byId('stop').onclick = () => send('Stop', { path: v1('fleet/stop', { person: true }) }, describeStop);
+  byId('release').onclick = release;
   byId('dismiss').onclick = () => report(null);
   watchAccess(draw);
   watch(['swarm', 'connection'], followStops);

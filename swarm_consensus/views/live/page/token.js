@@ -1,7 +1,7 @@
 // The token field. The token is kept for this browser tab, so that the stop works after a reload.
 // Forgetting it holds for all tabs of the browser.
 
-import { ApiError, access, get, poll, post, setAccess } from './api.js';
+import { ApiError, access, change, get, poll, setAccess } from './api.js';
 import { byId } from './elements.js';
 import { connected, failed, updatedAt, watch } from './store.js';
 
@@ -44,7 +44,7 @@ async function verify() {
   const { token } = access;
   try {
     setAccess({ private: false, ...await get('/api/access'), answers: true });
-    if (token && !access.read_only) await post('/api/token');
+    if (token && !access.read_only) await change({ path: '/api/token' });
     if (token !== access.token) return;
     if (token && isLoggingIn) localStorage.removeItem(FORGOTTEN_KEY);
     isLoggingIn = false;
@@ -97,7 +97,7 @@ async function endSession() {
   keep('');
   for (;;) {
     try {
-      await post('/api/forget');
+      await change({ path: '/api/forget' });
       return;
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;

@@ -5,8 +5,8 @@ import { counted, duration } from './format.js';
 import { prose } from './prose.js';
 import { detail, link, page } from './router.js';
 import { collection, connected, now } from './store.js';
-import { confirmButton, resolveButton, signalButtons, startMission } from './work_actions.js';
-import { actionForm, addTaskButton, field } from './work_forms.js';
+import { cancelling, confirmButton, resolveButton, signalButtons, signalPath, startMission } from './work_actions.js';
+import { actionForm, addTaskButton, field, withJson } from './work_forms.js';
 import { age, follow, listPage, pager, sourceNotice, time } from './work_list.js';
 import { timeline } from './work_timeline.js';
 
@@ -167,11 +167,10 @@ detail('task', (element, id) => sheet(element, id, {
     ...taskTimes(task),
   ]), actions([confirmButton(id), mayResolve(task) && resolveButton(id)])],
   forms: [actionForm({
-    path: '/api/task/cancel',
     title: 'Cancel this task',
     fields: [field('Reason (optional)', 'reason')],
     submit: ['Cancel task', 'danger'],
-    body: (values) => ({ task: id, ...values }),
+    request: cancelling('task', id),
     done: 'The cancellation is recorded. The task ends when its robots have stopped, '
       + 'unless one has its load: then it waits until you say where the load is.',
   })],
@@ -207,19 +206,17 @@ detail('mission', (element, id) => {
     ],
     forms: [
       actionForm({
-        path: '/api/mission/signal',
         title: 'Send a signal',
         fields: [field('Signal', 'name', { required: true }), field('Payload as JSON (optional)', 'payload')],
         submit: ['Send signal', 'primary'],
-        body: (values) => ({ mission: id, ...values }),
+        request: ({ name, payload }) => ({ path: signalPath(id, name), body: withJson({}, 'payload', payload) }),
         done: 'The signal is recorded.',
       }),
       actionForm({
-        path: '/api/mission/cancel',
         title: 'Cancel this mission',
         fields: [field('Reason (optional)', 'reason')],
         submit: ['Cancel mission', 'danger'],
-        body: (values) => ({ mission: id, ...values }),
+        request: cancelling('mission', id),
         done: 'The request is recorded. The mission ends when its code has cleaned up.',
       }),
     ],

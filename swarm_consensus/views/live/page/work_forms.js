@@ -1,6 +1,6 @@
 // Forms that change tasks and missions, and the dialog that adds a task.
 
-import { ApiError, mayChange, post, watchAccess, whyReadOnly } from './api.js';
+import { ApiError, change, mayChange, v1, watchAccess, whyReadOnly } from './api.js';
 import { button, make } from './elements.js';
 import { byName } from './format.js';
 import { open } from './router.js';
@@ -33,26 +33,52 @@ export function suggesting(label, name, values, attributes = {}) {
 
 export const placeField = (label, name, attributes) => suggesting(label, name, collection('locations').keys(), attributes);
 
-/** Return the [text, tone] of the swarm's response, or of an `ApiError`. */
-function outcome(answer, done) {
-  const retry = 'Sending it again unchanged is safe: it is applied at most once.';
-  if (answer instanceof ApiError) {
-    // Only a 4xx status proves that no robot got the request.
-    const rejected = answer.status >= 400 && answer.status < 500;
-    return rejected ? [`Not sent: ${answer.message}`, 'bad'] : [`Outcome unknown: ${answer.message}. ${retry}`, 'unknown'];
+/** Return the JSON text of `fields` and of a user's JSON, which stays as typed: parsing would round large integers. */
+export function withJson(fields, name, text) {
+  const json = text.trim() || 'null';
+  try {
+    JSON.parse(json);
+  } catch (error) {
+    throw new ApiError(`the ${name} is not valid JSON (text needs double quotes): ${error.message}`, 400);
   }
-  if (answer.status === 'DECIDED') return answer.reason ? [`${done} But ${answer.reason}.`, 'warn'] : [done, 'good'];
-  if (answer.status === 'REFUSED') return [`Refused: ${answer.reason}`, 'bad'];
-  if (answer.status === 'NO_QUORUM') return [`No quorum: ${answer.reason}. ${retry}`, 'warn'];
-  return [`Outcome unknown: ${answer.reason}. ${retry}`, 'unknown'];
+  return JSON.stringify({ ...fields, [name]: null }).replace(/null\}$/, () => `${json}}`);
+}
+
+const REFUSALS = ['forbidden', 'not-found', 'name-in-use', 'wrong-state', 'refused', 'swarm-full'];
+
+/** Return the [text, tone] of an `ApiError`. */
+function failure({ message, status, code }) {
+  const retry = 'Sending it again unchanged is safe: it is applied at most once.';
+  if (REFUSALS.includes(code)) return [`Refused: ${message}`, 'bad'];
+  if (status >= 400 && status < 500) return [`Not sent: ${message}`, 'bad'];
+  if (code === 'no-quorum') return [`No quorum: ${message}. ${retry}`, 'warn'];
+  if (code === 'unavailable') return [`Unavailable: ${message}. ${retry}`, 'warn'];
+  return [`Outcome unknown: ${message}. ${retry}`, 'unknown'];
+}
+
+/** Return a function that sends a `change`. A request keeps its key until the swarm has applied or refused it. */
+function retryingSender() {
+  const keys = new Map();
+  return async (request) => {
+    const text = JSON.stringify(request);
+    const isRetry = keys.has(text);
+    if (!isRetry) keys.set(text, randomHex(16));
+    const answer = await change({ ...request, key: keys.get(text) }).catch((error) => {
+      if (REFUSALS.includes(error.code)) keys.delete(text);
+      throw error;
+    });
+    keys.delete(text);
+    // A PUT succeeds for equal work that exists already, but the user has asked for new work.
+    if (request.method === 'PUT' && !answer.created && !isRetry) throw new ApiError('this name is in use', 409, 'name-in-use');
+    return answer;
+  };
 }
 
 /**
- * Return a form that posts `body(values)`: its `element`, `offer(shown)` and `close()`.
+ * Return a form that sends the `change` that `request(values)` returns: its `element`, `offer(shown)` and `close()`.
  * With a `title`, it is collapsed below that text.
- * A request keeps its id until the swarm has applied or refused it, so that a retry is applied once.
  */
-export function actionForm({ path, title, fields, submit: [text, className], more, body, done, onDone }) {
+export function actionForm({ title, fields, submit: [text, className], more, request, done, onDone }) {
   const send = make('button', text, className, { type: 'submit' });
   const why = make('p', '', 'muted');
   const inputs = make('div', [fields, make('div', [send, more], 'toolbar'), why], 'stack');
@@ -60,29 +86,29 @@ export function actionForm({ path, title, fields, submit: [text, className], mor
   controls.hidden = true;
   const result = make('output');
   const form = make('form', [controls, result], 'work-form', { 'aria-label': text });
-  const ids = new Map();
+  const sendChange = retryingSender();
   let busy = false;
   const show = (message, tone) => result.replaceChildren(make('span', message, `notice ${tone}`));
   form.onsubmit = async (event) => {
     event.preventDefault();
     if (busy) return;
-    const request = body(Object.fromEntries(new FormData(form)));
-    const key = JSON.stringify(request);
-    if (!ids.has(key)) ids.set(key, randomHex(16));
+    const values = Object.fromEntries(new FormData(form));
     busy = true;
     show('Sending…', 'busy');
-    const answer = await post(path, { ...request, request_id: ids.get(key) }).catch((error) => {
-      if (error instanceof ApiError) return error;
-      throw error;
-    });
+    let answer;
+    try {
+      answer = await sendChange(request(values));
+      show(...(answer.warning ? [`${done} But ${answer.warning}.`, 'warn'] : [done, 'good']));
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      show(...failure(error));
+    }
     busy = false;
-    if (answer.status === 'DECIDED' || answer.status === 'REFUSED') ids.delete(key);
-    show(...outcome(answer, done));
     result.scrollIntoView({ block: 'nearest' });
-    if (answer.status !== 'DECIDED') return;
+    if (!answer) return;
     // A second click must not send a signal twice.
     form.reset();
-    onDone?.(request, answer);
+    onDone?.(values, answer);
   };
   const close = watchAccess(() => {
     send.disabled = !mayChange();
@@ -99,14 +125,14 @@ export function formDialog(title, { onDone, showsWarning, ...settings }) {
     done: 'Done.',
     ...settings,
     more: button(settings.dismiss ?? 'Cancel', () => dialog.close()),
-    onDone(request, answer) {
-      if (showsWarning && answer.reason) {
+    onDone(values, answer) {
+      if (showsWarning && answer.warning) {
         form.offer(false);
         dialog.append(button('Close', () => dialog.close()));
       } else {
         dialog.close();
       }
-      onDone?.(request);
+      onDone?.(values);
     },
   });
   const dialog = make('dialog', [make('h2', title), form.element], 'work-dialog', { 'aria-label': title });
@@ -129,17 +155,24 @@ export function formDialog(title, { onDone, showsWarning, ...settings }) {
 }
 
 /** Send a request at once. Its dialog stays only with a warning, or with a failure and a button to retry. */
-export function sendNow(title, path, request) {
-  formDialog(title, { path, fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', showsWarning: true, body: () => request }).requestSubmit();
+export function sendNow(title, path, body) {
+  formDialog(title, { fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', showsWarning: true, request: () => ({ path, body }) }).requestSubmit();
 }
 
 /** Return a button for a change, or false if the user cannot make changes. */
 export const changeButton = (text, onClick, className = '') => mayChange() && button(text, onClick, className, { 'data-key': text });
 
-/** Return the place in a text: [x, y] for "3, 4", or else the name of a location. */
-function placeOf(text) {
-  const numbers = text.split(',').map((each) => (each.trim() ? Number(each) : NaN));
-  return numbers.length === 2 && numbers.every(Number.isFinite) ? numbers : text.trim();
+const METRES = { '': 1, m: 1, cm: 0.01, mm: 0.001, km: 1000 };
+
+function metres(text) {
+  const [, number, unit = ''] = text.trim().match(/^(.*?)([cmk]?m)?$/);
+  return number ? Number(number) * METRES[unit] : NaN;
+}
+
+/** Return the place in a text: {x, y} for "3, 4" or "(3 m, 40 cm)", or else the name of a location. */
+export function placeOf(text) {
+  const numbers = text.trim().replace(/^\(|\)$/g, '').split(',').map(metres);
+  return numbers.length === 2 && numbers.every(Number.isFinite) ? { x: numbers[0], y: numbers[1] } : text.trim();
 }
 
 /** Open the dialog for a new task at `{x, y}` in m, `{location}`, `{object}`, or a place that the user enters. */
@@ -154,13 +187,18 @@ export function addTaskAt({ x, y, object, location } = {}) {
     : names.length
       ? placeField('Location, or x, y in m', 'at', { required: true, value: location ?? (x == null ? '' : `${x}, ${y}`) })
       : make('div', [field('x in m', 'x', { ...number, value: x?.toFixed(2) }), field('y in m', 'y', { ...number, value: y?.toFixed(2) })], 'work-pair');
-  const places = (values) => {
-    const at = placeOf(values.at ?? `${values.x}, ${values.y}`);
-    const from = Array.isArray(at) ? { x: at[0], y: at[1] } : { location: at };
-    return values.to.trim() ? { ...from, to: values.to.trim() } : from;
-  };
+  const places = (values) => ({ at: placeOf(values.at ?? `${values.x}, ${values.y}`), to: placeOf(values.to) || undefined });
+  const body = (values) => ({
+    ...(object ? { object } : places(values)),
+    work: Number(values.work),
+    robot: values.robot,
+    confirm_pickup: Boolean(values.confirm_pickup),
+    confirm_dropoff: Boolean(values.confirm_dropoff),
+    confirm_timeout: 60 * values.confirm_minutes || 0,
+    priority: Number(values.priority ?? 0),
+    capabilities: values.capabilities.split(',').map((name) => name.trim()).filter(Boolean),
+  });
   formDialog('Add a task', {
-    path: '/api/task/add',
     fields: [
       field('Name', 'task', { required: true, value: `task_${randomHex(3)}` }),
       where,
@@ -177,17 +215,7 @@ export function addTaskAt({ x, y, object, location } = {}) {
     ],
     submit: ['Add task', 'primary'],
     dismiss: 'Close',
-    body: (values) => ({
-      task: values.task,
-      ...(object ? { object } : places(values)),
-      work: Number(values.work),
-      robot: values.robot || undefined,
-      confirm_pickup: values.confirm_pickup && true,
-      confirm_dropoff: values.confirm_dropoff && true,
-      confirm_timeout: 60 * values.confirm_minutes || undefined,
-      ...(Number(values.priority) ? { priority: Number(values.priority) } : {}),
-      capabilities: values.capabilities.split(',').map((name) => name.trim()).filter(Boolean),
-    }),
+    request: (values) => ({ method: 'PUT', path: v1('tasks/{name}', { name: values.task }), body: body(values) }),
     onDone: ({ task }) => open('task', task),
   });
 }

@@ -182,33 +182,28 @@ def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
                 TestClient(TestServer(dashboard.app())) as browser,
             ):
 
-                async def post(path: str, **fields: Any) -> Any:
-                    headers = {'Authorization': f'Bearer {TOKEN}'}
-                    async with browser.post(path, json=fields, headers=headers) as response:
-                        return await response.json()
+                async def send(method: str, path: str, **fields: Any) -> Any:
+                    headers = {'Authorization': f'Bearer {TOKEN}', 'Swarm-Page': '1'}
+                    async with browser.request(method, path, json=fields, headers=headers) as sent:
+                        return await sent.json()
 
                 asked = asyncio.create_task(propose(client, 'night\x9b2J'))
-                while not (found := (await post('/api/questions')).get('questions')):
+                while not (found := (await send('GET', '/v1/approvals')).get('items')):
                     await asyncio.sleep(0.1)
                 (question,) = found
                 assert question['tool'] == 'propose'
                 shown = [['subject', '"mode"'], ['choice', '"night\\x9b2J"']]
                 assert question['arguments'] == shown
-                named = {'key': question['key'], 'index': question['index']}
-                assert (
-                    'needs the fields key, index' in (await post('/api/answer', **named))['error']
-                )
-                late = {
-                    'status': 'REFUSED',
-                    'reason': 'too late: the question is no longer pending',
-                }
-                other = named | {'index': named['index'] - 1}
-                assert await post('/api/answer', **other, yes=True) == late
+                path, index = f'/v1/approvals/-?key={question["key"]}', question['index']
+                assert (await send('POST', path, index=index))['code'] == 'invalid-request'
+                late = await send('POST', path, index=index - 1, yes=True)
+                assert late['code'] == 'wrong-state'
+                assert late['detail'] == 'too late: the question is no longer pending'
                 assert not asked.done()
-                assert (await post('/api/answer', **named, yes=True))['status'] == 'DECIDED'
+                assert await send('POST', path, index=index, yes=True) == {'warning': ''}
                 await asked
                 assert await mode(swarm) == 'night\x9b2J'
-                assert await post('/api/answer', **named, yes=True) == late
+                assert await send('POST', path, index=index, yes=True) == late
 
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 

@@ -13,7 +13,6 @@ from pathlib import Path
 import subprocess
 import sys
 import time
-from urllib.request import urlopen
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from geometry_msgs.msg import TransformStamped
@@ -24,7 +23,7 @@ from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CompressedImage, Image
 from swarm_testing import doctor_swarm_verdicts as verdicts
 from swarm_testing.commands import swarm
-from swarm_testing.dashboard import Served
+from swarm_testing.dashboard import Served, collections
 from swarm_testing.doctor_fleet import SUBJECTS, Fleet, meanwhile
 from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.node_probe import NodeProbe
@@ -355,8 +354,8 @@ def test_doctor_reports_an_inference_node_that_has_exited(
     dashboard = Served(processes, None)
 
     def shown() -> tuple[Finding, ...]:
-        with urlopen(f'{dashboard.url}/api/picture', timeout=WAIT_S) as response:
-            return findings_from_text(json.dumps(json.load(response)['findings']))
+        findings = collections(dashboard.url).get('findings', {})
+        return findings_from_text(json.dumps(list(findings.values())))
 
     camera = probe.publisher(Image, 'camera/image')
     meanwhile(

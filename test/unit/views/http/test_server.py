@@ -28,7 +28,7 @@ from swarm_consensus.features.fleet.dispatch.documents import (
     WorkEvent,
 )
 from swarm_consensus.views.http import limits, operation
-from swarm_consensus.views.http.api import OPERATIONS
+from swarm_consensus.views.http.api import OPERATIONS, PAGE_HEADER
 from swarm_consensus.views.http.backend import SwarmBackend
 from swarm_consensus.views.http.lenient_json import decode_body
 from swarm_consensus.views.http.problems import ProblemCode, problem_of
@@ -128,6 +128,8 @@ def test_invalid_body_is_400(api, body):
         'tasks?limt=1',
         'tasks/a?wait=nan',
         'tasks/a?name=b',
+        'tasks/-?name=a&name=b',
+        'tasks/-?name=',
         'tasks/%00',
         'events?after=x',
     ],
@@ -142,7 +144,7 @@ def test_errors_of_the_protocol_are_problems_too(api):
     assert problem(api.put('tasks/a', content='{}')) == '415 not-json'
     assert problem(api.get('tasks', headers={'Origin': 'http://other.example'})) == '403 forbidden'
     assert problem(api.get('findings')) == problem(api.get('tasks')) == '503 unavailable'
-    assert api.get(f'{api.url}/api/picture').status_code == 404
+    assert api.get(f'{api.url}/api/tasks').status_code == 404
 
 
 def test_large_body_is_refused_however_it_is_sent(api):
@@ -163,6 +165,16 @@ def test_flood_of_one_token_blocks_neither_its_stop_nor_another_token():
         wait_until(lambda: problem(api.get('tasks')) == '429 too-many-requests')
         assert problem(api.post('fleet/stop')) == '503 unavailable'
         assert problem(other.get('tasks')) == '403 forbidden'
+
+
+def test_flood_of_a_script_blocks_no_button_of_a_page_with_the_same_token():
+    page = {PAGE_HEADER: '1'}
+    with server(rate_max=1) as api, Api(api.url, NO_RIGHTS.secret) as other:
+        for path in ('fleet/stop', 'fleet/park'):
+            wait_until(lambda path=path: problem(api.post(path)) == '429 too-many-requests')
+            assert {problem(api.post(path, headers=page)) for _ in range(3)} == {'503 unavailable'}
+        # The page takes only an operator's token, so no other can use up its limits.
+        wait_until(lambda: other.post('fleet/stop', headers=page).status_code == 429)
 
 
 def test_stream_frees_its_place_when_its_caller_is_gone(monkeypatch):

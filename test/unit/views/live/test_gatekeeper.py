@@ -2,7 +2,6 @@
 
 import asyncio
 from contextlib import contextmanager
-import re
 
 import aiohttp
 import httpx
@@ -109,27 +108,22 @@ def test_private_dashboard_serves_nothing_of_the_swarm_without_a_token(monkeypat
         for method, path in sorted(routes):
             own = path.removeprefix('/fleet') or '/'
             if own not in (*OPEN_PATHS, '/page'):
-                filled = re.sub(r'\{(order|action)\}', example_of, path)
-                assert client.request(method, filled).status_code == 401, (method, path)
+                assert client.request(method, path).status_code == 401, (method, path)
         kitchen = {'Authorization': f'Bearer {KITCHEN.secret}'}
-        assert client.get('api/picture', headers=kitchen).status_code == 401
+        assert client.get('api/tasks', headers=kitchen).status_code == 401
         assert client.get('v1/missions', headers=kitchen).status_code == 403
-
-
-def example_of(match):
-    return {'order': 'charge', 'action': 'pause'}[match[1]]
 
 
 def test_cookie_of_a_private_dashboard_allows_only_reads():
     with client_of(new_app(private=True)) as client:
         cookie = client.post('api/token', headers=AUTHORIZED).headers['Set-Cookie']
         assert TOKEN not in cookie and 'HttpOnly' in cookie and 'SameSite=Strict' in cookie
-        assert client.get('api/picture').is_success
-        assert client.post('api/stop', json={}).status_code == 401
+        assert client.get('api/tasks').is_success
+        assert client.post('v1/fleet/stop', json={}).status_code == 401
         assert client.post('api/forget', json={}).is_success
-        assert client.get('api/picture').status_code == 401
+        assert client.get('api/tasks').status_code == 401
         copied = {'Cookie': cookie.partition(';')[0]}
-        assert client.get('api/picture', headers=copied).status_code == 401
+        assert client.get('api/tasks', headers=copied).status_code == 401
 
 
 async def log_in(browser):
@@ -146,18 +140,18 @@ def test_forgetting_closes_all_live_data_of_that_browser_only():
     async def use(url):
         async with new_browser(url) as leaving, new_browser(url) as staying:
             await log_in(staying)
-            kept = await staying.ws_connect('/api/live')
+            kept = await staying.ws_connect('/api/changes')
             tabs = []
-            for path in ('/api/live', '/api/changes', '/api/changes/consensus'):
+            for path in ('/api/changes', '/api/changes/consensus'):
                 await log_in(leaving)
                 tabs.append(await leaving.ws_connect(path))
             assert (await leaving.post('/api/forget', json={})).ok
             for tab in tabs:
                 async for _ in tab:
                     pass
-            assert (await staying.get('/api/picture')).ok
+            assert (await staying.get('/api/tasks')).ok
             await kept.ping()
-            assert 'robots' in await kept.receive_json()
+            assert 'changes' in await kept.receive_json()
 
     with served_in_thread(new_app(private=True), '127.0.0.1', 0) as url:
         asyncio.run(asyncio.wait_for(use(url), WAIT_S))
@@ -170,5 +164,5 @@ def test_a_login_beyond_the_limit_ends_the_oldest_session(monkeypatch):
         for _ in range(3):
             cookies.append(client.post('api/token', headers=AUTHORIZED).headers['Set-Cookie'])
             client.cookies.clear()
-        reads = [client.get('api/picture', headers={'Cookie': x.split(';')[0]}) for x in cookies]
+        reads = [client.get('api/tasks', headers={'Cookie': x.split(';')[0]}) for x in cookies]
         assert [each.status_code for each in reads] == [401, 200, 200]

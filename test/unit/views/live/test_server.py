@@ -5,9 +5,10 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
-import json
+from operator import attrgetter
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import ANY, AsyncMock, call
 
 from aiohttp import WSServerHandshakeError
 from aiohttp.test_utils import TestClient, TestServer
@@ -16,10 +17,12 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import (
+    ClientClosedError,
+    ControlOutcome,
     FleetMotion,
     Leadership,
+    LoadResolution,
     Motion,
-    ReleasedStops,
     RobotMotion,
     RobotNotFoundError,
     Status,
@@ -27,6 +30,7 @@ from swarm_consensus.client import (
 from swarm_consensus.core.client.values import with_stamp
 from swarm_consensus.core.decide.values.types import Decision, Level
 from swarm_consensus.views.console import feed
+from swarm_consensus.views.http.api import PAGE_HEADER
 from swarm_consensus.views.live import server
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import HEADERS, PAGE, Dashboard, Settings, plotly_file
@@ -35,7 +39,9 @@ from swarm_consensus.views.values import RobotDecision, SubjectView, SwarmView
 
 TOKEN = 'correct horse battery'
 WITH_TOKEN = {'Authorization': f'Bearer {TOKEN}'}
-PROPOSAL = {'subject': 'goal', 'choice': 'dock'}
+FROM_PAGE = WITH_TOKEN | {PAGE_HEADER: '1'}
+PROPOSAL = {'choice': 'dock'}
+STOP = '/v1/fleet/stop?person=true'
 DECIDED = Decision(
     'goal', 1, 'dock', b'', 1.0, Level.COMMITTED, Status.DECIDED, 7, 1, 'r1', (), 0.0, ''
 )
@@ -55,10 +61,11 @@ class MadeUp:
             picture.tell_status(swarm.status(robot).status, 0)
         self.snapshot = picture.look(0)
         self.asked: list[tuple[Any, ...]] = []
-        self.missing = False
+        self.missing: set[str] = set()
         self.fleet: Any = None
         self.dashboard: Any = None
         self.connected: list[str] = []
+        self.client: Any = self
 
     def look(self) -> SwarmView:
         return self.snapshot
@@ -86,9 +93,9 @@ def talk(
 
     async def ask(namespace: str, asked: Callable[[Any], Awaitable[Any]]) -> Any:
         made_up.asked.append((namespace,))
-        if made_up.missing:
-            raise RobotNotFoundError('nobody answers')
-        return await asked(made_up)
+        if namespace in made_up.missing:
+            raise RobotNotFoundError('the robot is not found')
+        return await asked(made_up.client)
 
     dashboard._context.clients.ask = ask  # type: ignore[method-assign]
     dashboard._context.stop_clients.ask = ask  # type: ignore[method-assign]
@@ -137,7 +144,7 @@ def test_plotly_script_is_served_from_its_package_and_is_cacheable() -> None:
             known = {'If-None-Match': response.headers['ETag']}
         async with client.get('/plotly.js', headers=known) as response:
             assert response.status == 304
-        async with client.get('/api/picture') as response:
+        async with client.get('/api/tasks') as response:
             assert response.headers['Cache-Control'] == 'no-store'
 
     talk(question)
@@ -165,28 +172,18 @@ def test_content_security_policy_allows_only_same_origin() -> None:
     assert set(policy.values()) == {"'self'", "'none'"}
 
 
-def test_snapshot_is_served_as_json() -> None:
+def test_changes_are_streamed_to_all_viewers() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        async with client.get('/api/picture') as response:
-            picture = await response.json()
-        assert picture['leader'] == made_up.leader
-        assert [row['robot'] for row in picture['robots']] == ['r1', 'r2', 'r3']
-        assert picture['links'][0] == {'first': 'r1', 'second': 'r2', 'hearing': 'both'}
-
-    talk(question)
-
-
-def test_snapshots_are_streamed_to_all_viewers() -> None:
-    async def question(client: TestClient, made_up: MadeUp) -> None:
-        one, two = await client.ws_connect('/api/live'), await client.ws_connect('/api/live')
-        for viewer in (one, two, one, two):
-            assert (await viewer.receive_json(timeout=WAIT_S))['swarm'] == 'zoo'
+        one, two = await client.ws_connect('/api/changes'), await client.ws_connect('/api/changes')
+        resets = [(await x.receive_json(timeout=WAIT_S))['reset'] for x in (one, two, one, two)]
+        assert resets == [True, True, False, False]
         await one.close()
-        assert (await two.receive_json(timeout=WAIT_S))['swarm'] == 'zoo'
+        await two.receive_json(timeout=WAIT_S)
         await two.close()
         # A viewer that connects after all others have left is served too.
-        three = await client.ws_connect('/api/live')
-        assert (await three.receive_json(timeout=WAIT_S))['swarm'] == 'zoo'
+        three = await client.ws_connect('/api/changes')
+        first = await three.receive_json(timeout=WAIT_S)
+        assert first['changes']['swarm']['set']['']['swarm'] == 'zoo'
 
     talk(question)
 
@@ -202,6 +199,7 @@ def test_consensus_page_gets_full_lists_once_and_then_only_changes() -> None:
         first = (await viewer.receive_json(timeout=WAIT_S))['changes']
         assert first['summary']['set']['']['leader'] == made_up.leader
         assert [row['robot'] for row in first['robots']['set'].values()] == ['r1', 'r2', 'r3']
+        assert first['links']['set']['0'] == {'first': 'r1', 'second': 'r2', 'hearing': 'both'}
         assert first['subjects']['set']['0']['answers'][0]['voters'] == []
 
         made_up.snapshot = replace(view, robots=view.robots[:2])
@@ -216,10 +214,10 @@ def test_viewer_count_is_limited(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(feed, 'VIEWERS_MAX', 2)
 
     async def question(client: TestClient, _: MadeUp) -> None:
-        await client.ws_connect('/api/live')
-        await client.ws_connect('/api/live')
+        await client.ws_connect('/api/changes')
+        await client.ws_connect('/api/changes')
         with pytest.raises(WSServerHandshakeError) as caught:
-            await client.ws_connect('/api/live')
+            await client.ws_connect('/api/changes')
         assert caught.value.status == 503
 
     talk(question)
@@ -237,12 +235,12 @@ def test_foreign_origin_and_host_headers_are_rejected() -> None:
             ({'Host': f'localhost:{client.port}'}, 200),
             ({'Host': f'[::1]:{client.port}'}, 200),
         ):
-            async with client.get('/api/picture', headers=headers) as response:
+            async with client.get('/api/tasks', headers=headers) as response:
                 assert response.status == status, headers
         with pytest.raises(WSServerHandshakeError):
-            await client.ws_connect('/api/live', headers={'Origin': 'http://evil.example'})
+            await client.ws_connect('/api/changes', headers={'Origin': 'http://evil.example'})
         headers = WITH_TOKEN | {'Origin': 'http://evil.example'}
-        async with client.post('/api/propose', json=PROPOSAL, headers=headers) as response:
+        async with client.post('/v1/decisions/goal', json=PROPOSAL, headers=headers) as response:
             assert response.status == 403
         assert made_up.asked == []
 
@@ -250,7 +248,6 @@ def test_foreign_origin_and_host_headers_are_rejected() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('path', ['/api/propose', '/api/transfer', '/api/questions', '/api/answer'])
 @pytest.mark.parametrize(
     ('token', 'headers', 'status'),
     [
@@ -261,12 +258,15 @@ def test_foreign_origin_and_host_headers_are_rejected() -> None:
     ],
 )
 def test_requests_without_the_token_are_not_forwarded(
-    path: str, token: str, headers: dict[str, str], status: int
+    token: str, headers: dict[str, str], status: int
 ) -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        async with client.post(path, json=PROPOSAL, headers=headers) as response:
+        async with client.post('/api/token', headers=headers) as response:
             assert response.status == status
             assert (await response.json())['error']
+        for method, path in (('POST', STOP), ('GET', '/v1/approvals')):
+            response = await client.request(method, path, headers=headers | {PAGE_HEADER: '1'})
+            assert response.status in (401, 403)
         async with client.get('/api/access') as response:
             assert (await response.json()) == {'read_only': not token, 'plots': True}
         assert made_up.asked == []
@@ -274,11 +274,30 @@ def test_requests_without_the_token_are_not_forwarded(
     talk(question, token)
 
 
-def test_the_token_does_not_allow_a_proposal_on_a_shared_model() -> None:
+@pytest.mark.parametrize(
+    ('request_line', 'body', 'status', 'why'),
+    [
+        ('POST decisions/model%2Fsigns', PROPOSAL, 403, "uses 'model/signs' internally"),
+        ('PUT tasks/-?name=swarm_consensus/1', {}, 403, 'internally'),
+        ('POST tasks/-/cancel?name=swarm_consensus/1', {}, 403, 'internally'),
+        ('POST decisions/goal?robot=r9', PROPOSAL, 404, "there is no robot 'r9'"),
+        ('POST areas/a', {'corners': [0, 0, 1, None]}, 400, 'corners'),
+        ('POST areas/a', {'corners': [0, 0, 1, 10**400]}, 400, 'corners'),
+        ('POST areas/a', {}, 400, 'corners'),
+        ('POST robots/r2/clear', {}, 400, 'removed'),
+        ('POST robots/r2/clear', {'removed': False}, 422, 'removed'),
+        ('POST chargers/dock/free', {}, 409, 'no silent robot'),
+        ('POST questions/q/answer', {'label': '', 'operator': ' '}, 400, 'operator'),
+        ('POST fleet/stop/release', {'stops': [], 'all': True}, 400, 'stops'),
+    ],
+)
+def test_invalid_change_of_the_page_reaches_no_robot(
+    request_line: str, body: object, status: int, why: str
+) -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        fields = PROPOSAL | {'subject': 'model/signs'}
-        async with client.post('/api/propose', json=fields, headers=WITH_TOKEN) as response:
-            assert response.status == 403 and 'model/signs' in (await response.json())['error']
+        method, path = request_line.split()
+        response = await client.request(method, f'/v1/{path}', json=body, headers=FROM_PAGE)
+        assert response.status == status and why in (await response.json())['detail']
         assert made_up.asked == []
 
     talk(question)
@@ -286,72 +305,81 @@ def test_the_token_does_not_allow_a_proposal_on_a_shared_model() -> None:
 
 def test_authorized_request_goes_to_the_leader_or_the_named_robot() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        async with client.post('/api/propose', json=PROPOSAL, headers=WITH_TOKEN) as response:
-            answer = await response.json()
-        assert (response.status, answer['status'], answer['index']) == (200, 'DECIDED', 7)
-        assert made_up.asked == [(f'/{made_up.leader}',), ('goal', 'dock', -1)]
-        made_up.asked.clear()
-        fields = PROPOSAL | {'robot': 'r3', 'expected_revision': 0}
-        async with client.post('/api/propose', json=fields, headers=WITH_TOKEN) as response:
-            assert (await response.json())['robot'] == 'r3'
-        assert made_up.asked == [('/r3',), ('goal', 'dock', 0)]
-        made_up.asked.clear()
-        fields = {'target': 'r2'}
-        async with client.post('/api/transfer', json=fields, headers=WITH_TOKEN) as response:
-            answer = await response.json()
-        assert (answer['status'], answer['reason']) == ('REFUSED', 'no voter')
+        for query, robot in (('', made_up.leader), ('?robot=r3', 'r3')):
+            path = f'/v1/decisions/goal{query}'
+            async with client.post(path, json=PROPOSAL, headers=FROM_PAGE) as response:
+                assert (await response.json())['index'] == 7
+            assert made_up.asked[:2] == [(f'/{robot}',), ('goal', 'dock', b'', -1)]
+            made_up.asked.clear()
+        async with client.post('/v1/leader', json={'target': 'r2'}, headers=FROM_PAGE) as response:
+            assert (response.status, (await response.json())['detail']) == (422, 'no voter')
         assert made_up.asked == [(f'/{made_up.leader}',), ('r2',)]
 
     talk(question)
 
 
-@pytest.mark.parametrize(
-    ('body', 'kind', 'status', 'why'),
-    [
-        (b'{', 'application/json', 400, 'invalid JSON'),
-        (b'\xff', 'application/json', 400, 'invalid JSON'),
-        (b'[]', 'application/json', 400, 'send a JSON object'),
-        (b'{}', 'text/plain', 415, 'must be application/json'),
-        (b'{}', 'application/json', 400, 'must not be empty'),
-        (b'{"choice": 3}', 'application/json', 400, "'choice' must be of type str"),
-        (b'{"expected_revision": true}', 'application/json', 400, 'must be of type int'),
-        (b'{"colour": ""}', 'application/json', 400, "there is no field 'colour'; use subject"),
-        (
-            json.dumps(PROPOSAL | {'robot': 'r9'}).encode(),
-            'application/json',
-            404,
-            "there is no robot 'r9'",
-        ),
-    ],
-)
-def test_invalid_request_gets_an_error_with_the_reason(
-    body: bytes, kind: str, status: int, why: str
-) -> None:
+CHANGES = {
+    'POST robots/r/out-of-service': (
+        {'reason': 'w'},
+        call.controls.out_of_service('r', hand_back=False, why='w'),
+    ),
+    'POST robots/r/go-to': (
+        {'at': {'x': 3, 'y': 0.5}},
+        call.controls.go_to('r', (3, 0.5, 0), hand_back=False, why=''),
+    ),
+    'POST robots/r/in-service': ({}, call.controls.in_service('r')),
+    'POST robots/r/charge': ({'hand_back': True}, call.controls.charge('r', hand_back=True)),
+    'POST robots/r/manual': ({'manual': False}, call.routes.set_manual('r', False)),
+    'POST robots/r/clear': ({'removed': True}, call.routes.clear('r')),
+    'POST locations/n/move?force=true': (
+        {'x': 1, 'y': 2, 'heading': 3},
+        call.controls.move_location('n', (1, 2), heading=3, force=True),
+    ),
+    'DELETE locations/-?name=..': ({}, call.controls.remove_location('..', force=False)),
+    'POST areas/a': ({'corners': [0, 0, 1, 1.5]}, call.routes.close('a', (0, 0, 1, 1.5), why='')),
+    'DELETE areas/-': ({}, call.routes.reopen('-')),
+    'POST tasks/t/resolve': (
+        {'load': 'AT_PLACE', 'at': 'dock'},
+        call.tasks.resolve('t', LoadResolution.AT_PLACE, 'dock', why=''),
+    ),
+    'POST missions/m/signals/-?signal=.': ({'payload': [1]}, call.signal_mission('m', '.', [1])),
+    'POST schedules/s': ({'definition': {'at': 'a'}}, call.schedules.create('s', {'at': 'a'})),
+    'DELETE schedules/s': ({}, call.schedules.delete('s')),
+    'POST schedules/s/pause': ({}, call.schedules.pause('s')),
+    'POST schedules/s/resume': ({}, call.schedules.resume('s')),
+    'POST schedules/s/trigger': ({}, call.schedules.trigger('s')),
+    'POST findings/c/acknowledge': ({'event': 2}, call.acknowledge('c', event=2)),
+}
+
+
+def test_change_passes_a_leader_that_is_not_found() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        headers = WITH_TOKEN | {'Content-Type': kind}
-        async with client.post('/api/propose', data=body, headers=headers) as response:
-            assert response.status == status
-            assert why in (await response.json())['error']
-        assert made_up.asked == []
+        made_up.missing = {f'/{made_up.leader}'}
+        for request_line, (body, (name, arguments, options)) in CHANGES.items():
+            made_up.client = AsyncMock()
+            attrgetter(name)(made_up.client).return_value = ControlOutcome(Status.DECIDED, 'late')
+            method, path = request_line.split()
+            response = await client.request(method, f'/v1/{path}', json=body, headers=FROM_PAGE)
+            assert await response.json() == {'warning': 'late'}, request_line
+            sent = (name, arguments, {**options, 'request_id': '', 'timeout': ANY})
+            assert made_up.client.mock_calls == [sent]
 
     talk(question)
 
 
-def test_oversized_request_and_unreachable_robot_give_http_errors() -> None:
+def test_change_goes_to_no_further_robot_if_it_names_one_or_may_have_arrived() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        large = PROPOSAL | {'choice': 'x' * server.BODY_BYTES_MAX}
-        async with client.post('/api/propose', json=large, headers=WITH_TOKEN) as response:
-            assert response.status == 413
-        made_up.missing = True
-        async with client.post('/api/propose', json=PROPOSAL, headers=WITH_TOKEN) as response:
-            assert response.status == 503
-            assert (await response.json())['error'] == 'nobody answers'
-        made_up.snapshot = Picture().look(0)
-        async with client.post('/api/transfer', json={}, headers=WITH_TOKEN) as response:
-            assert (response.status, await response.json()) == (
-                503,
-                {'error': 'no robot is heard on a swarm_status topic'},
-            )
+        async def acknowledge(query: str) -> tuple[int, int]:
+            made_up.asked.clear()
+            response = await client.post(f'/v1/findings/c/acknowledge{query}', headers=FROM_PAGE)
+            return response.status, len(made_up.asked)
+
+        made_up.client = AsyncMock()
+        made_up.client.acknowledge.side_effect = ClientClosedError('the client is closed')
+        assert await acknowledge('') == (504, 1)
+        made_up.missing = {'/r1', '/r2', '/r3'}
+        assert await acknowledge('?robot=r2') == (503, 1)
+        assert await acknowledge('') == (503, 3)
 
     talk(question)
 
@@ -367,8 +395,8 @@ def test_a_stop_goes_to_the_next_robot_if_one_does_not_answer() -> None:
             return answers.pop(0)
 
         made_up.fleet = SimpleNamespace(stop=stop)
-        async with client.post('/api/stop', json={}, headers=WITH_TOKEN) as response:
-            assert (await response.json())['status'] == 'DECIDED'
+        async with client.post(STOP, headers=FROM_PAGE) as response:
+            assert (await response.json())['at_rest']
         asked = [namespace for (namespace,) in made_up.asked]
         assert len(asked) == 2 and asked[0] == f'/{made_up.leader}' != asked[1]
 
@@ -383,40 +411,13 @@ def test_stop_client_connects_early_and_is_independent_of_other_clients() -> Non
         raise RuntimeError('broken')
 
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        async with client.ws_connect('/api/live') as viewer:
+        async with client.ws_connect('/api/changes') as viewer:
             await viewer.receive_json()
         await made_up.dashboard._feed._feeding
         assert set(made_up.connected) == {f'/{made_up.leader}'}
         made_up.fleet = SimpleNamespace(stop=stop)
         made_up.dashboard._context.clients.ask = made_up.look = broken  # type: ignore[method-assign]
-        async with client.post('/api/stop', json={}, headers=WITH_TOKEN) as response:
-            assert (await response.json())['status'] == 'DECIDED'
-
-    talk(question)
-
-
-def test_release_ends_only_the_named_stops() -> None:
-    """A release ends only the stops that the page displayed."""
-
-    async def question(client: TestClient, made_up: MadeUp) -> None:
-        released: list[Any] = []
-
-        async def release(stops: list[str], all: bool, timeout: float) -> ReleasedStops:
-            assert all
-            released.append(stops)
-            return ReleasedStops(Status.DECIDED, '', tuple(stops))
-
-        made_up.fleet = SimpleNamespace(release=release)
-
-        async def ask(fields: dict[str, Any]) -> dict[str, Any]:
-            async with client.post('/api/release', json=fields, headers=WITH_TOKEN) as response:
-                return dict(await response.json())
-
-        assert (await ask({'stops': ['r1:7#1']}))['stops'] == ['r1:7#1']
-        assert (await ask({}))['status'] == 'DECIDED'
-        assert released == [['r1:7#1'], ()]
-        assert await ask({'stops': []}) == {'error': 'the dashboard knows of no stop to release'}
-        assert 'names of stops' in (await ask({'stops': [7]}))['error']
-        assert len(released) == 2
+        async with client.post(STOP, headers=FROM_PAGE) as response:
+            assert (await response.json())['at_rest']
 
     talk(question)

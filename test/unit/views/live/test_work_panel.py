@@ -37,18 +37,14 @@ def panel():
     return WorkPanel(PanelContext(source, Access(TOKEN)))
 
 
-def call(panel, path, body=None, token=TOKEN):
-    """Return the status and the JSON of a GET, or of a POST if there is a body."""
+def call(panel, path):
+    """Return the status and the JSON of a GET."""
 
     async def talk():
         app = web.Application()
         app.add_routes(panel.routes())
         async with TestClient(TestServer(app)) as client:
-            method, headers = (
-                'GET' if body is None else 'POST',
-                {'Authorization': f'Bearer {token}'},
-            )
-            response = await client.request(method, path, json=body, headers=headers)
+            response = await client.get(path)
             return response.status, await response.json()
 
     return asyncio.run(talk())
@@ -80,21 +76,12 @@ def test_tasks_are_searched_filtered_and_paged(panel, query, matching, first):
 
 
 @pytest.mark.parametrize(
-    ('path', 'body', 'status', 'reason'),
-    [
-        ('/api/tasks?page=0', None, 400, 'a number from 1'),
-        ('/api/missions?status=OPEN', None, 400, "no status 'OPEN'"),
-        ('/api/task/add', {'x': 1, 'y': 2}, 400, "'task' must not be empty"),
-        ('/api/task/add', {'task': 'swarm_consensus/1'}, 403, 'internally'),
-        ('/api/task/cancel', {'task': 'swarm_consensus/1'}, 403, 'internally'),
-        ('/api/task/add', {'task': 't', 'capabilities': [1]}, 400, 'list of names'),
-        ('/api/mission/signal', {'mission': 'm', 'name': 'n', 'payload': 'hi'}, 400, 'JSON'),
-        ('/api/mission/signal', {'mission': 'm', 'name': 'n', 'payload': 'NaN'}, 400, 'JSON'),
-    ],
+    ('path', 'reason'),
+    [('/api/tasks?page=0', 'a number from 1'), ('/api/missions?status=OPEN', "no status 'OPEN'")],
 )
-def test_bad_input_gets_a_clear_error(panel, path, body, status, reason):
-    code, found = call(panel, path, body)
-    assert code == status
+def test_bad_input_gets_a_clear_error(panel, path, reason):
+    code, found = call(panel, path)
+    assert code == 400
     assert reason in found['error']
 
 
@@ -110,12 +97,6 @@ def test_a_robot_is_asked_about_a_task_that_the_view_lacks(panel):
     assert "r1 has no task 'x'" in found['error']
     tasks.append(TaskLine('x', 'OPEN', (), ''))
     assert call(panel, '/api/task?name=x')[1]['status'] == 'OPEN'
-
-
-def test_every_change_needs_the_token(panel, monkeypatch):
-    monkeypatch.setattr('swarm_consensus.views.console.panel.WRONG_TOKEN_S', 0.0)
-    paths = [route.path for route in panel.routes() if route.method == 'POST']
-    assert [call(panel, path, {}, 'wrong')[0] for path in paths] == [401] * 7
 
 
 def test_mission_history_is_cached_and_reloaded_after_a_new_run(panel):

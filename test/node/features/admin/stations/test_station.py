@@ -18,6 +18,7 @@ import pytest
 from rclpy.node import Node
 from std_msgs.msg import Bool
 from swarm_testing.commands import swarm as run_swarm
+from swarm_testing.dashboard import read_collections
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import spin_until, wait_until
@@ -148,7 +149,6 @@ def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard)
 @pytest.mark.soak
 def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
     # These imports take seconds, which only this test should pay.
-    import aiohttp
     from mcap.reader import make_reader
     from mcp import Client, StdioServerParameters
 
@@ -160,9 +160,10 @@ def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
         async with Client(server) as client:
             status = await client.call_tool('swarm_status', {})
             assert json.loads(status.content[0].text)['can_decide']
-        async with aiohttp.ClientSession() as session, session.ws_connect(f'{url}api/live') as live:
-            while sum(row['heard'] for row in (await live.receive_json())['robots']) < len(ROBOTS):
-                pass
+        heard = 0
+        while heard < len(ROBOTS):
+            robots = (await read_collections(url)).get('robots', {})
+            heard = sum(row['heard'] for row in robots.values())
 
     dashboard = yard.start('dashboard', yard.file, '--as', OBSERVER, '--port', '0')
     url = re.search(r'http://\S+', dashboard.wait_for_output('http://'))[0]

@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from swarm_testing import robot_body
+from swarm_testing import robot_body, snapshot_dashboard
 from swarm_testing.browser import browser_page, find_browser, keep_screenshot
 from swarm_testing.capture import captured
 from swarm_testing.fleet import on_hosts
@@ -108,9 +108,9 @@ class Site:
 
     def start_dashboard(self) -> None:
         token = ('--token-file', str(self._folder / 'token'))
-        dashboard = self.start(
-            self.laptop, 'dashboard', str(self.file), '--port', str(PORT), *token
-        )
+        command = [sys.executable, '-P', snapshot_dashboard.__file__, 'dashboard', str(self.file)]
+        with self.hosts.entered(self.laptop):
+            dashboard = self._processes.start([*command, '--port', str(PORT), *token], 'dashboard')
         dashboard.wait_for_output('http://127.0.0.1:')
 
     def http(self, path: str, **fields: object) -> dict[str, Any]:
@@ -122,14 +122,14 @@ class Site:
             connection.connect()
         try:
             body = json.dumps(fields) if fields else None
-            connection.request('POST' if fields else 'GET', f'/api/{path}', body, headers)
+            connection.request('POST' if fields else 'GET', path, body, headers)
             return dict(json.load(connection.getresponse()))
         finally:
             connection.close()
 
     def picture(self, wanted: Callable[[Picture], object]) -> Picture:
         """Return the first picture that satisfies `wanted`."""
-        return wait_until(lambda: self.http('picture'), wanted)
+        return wait_until(lambda: self.http('/api/snapshot'), wanted)
 
     def together(self, picture: Picture) -> bool:
         """Return whether the dashboard hears all robots, and they follow one leader."""
@@ -137,8 +137,8 @@ class Site:
         return rows == [(True, 'alive', picture['leader'], True)] * len(self.robots)
 
     def propose(self, choice: str, robot: str) -> None:
-        fields = {'subject': 'mode', 'choice': choice, 'robot': robot}
-        wait_until(lambda: self.http('propose', **fields).get('status') == 'DECIDED')
+        path = f'/v1/decisions/mode?robot={robot}'
+        wait_until(lambda: self.http(path, choice=choice).get('status') == 'DECIDED')
 
     def show(self, model: TrainedModel, number: int) -> None:
         """Show the demo's sign to all cameras, and wait until all robots know the decision."""
@@ -192,7 +192,7 @@ def work_until_stopped(site: Site, model: TrainedModel) -> None:
     site.run('missions', 'signal', 'errand', 'taken', '--robot', site.robots[-2])
     assert 'delivered' in site.run('missions', 'wait', 'errand', '--robot', site.robots[-1])
     site.run('tasks', 'add', 'weld', '3', '4', '--capability', 'torch', '--robot', 'robot_1')
-    wait_until(lambda: site.http('transfer', target='robot_1').get('leader') == 'robot_1')
+    wait_until(lambda: site.http('/v1/leader', target='robot_1').get('leader') == 'robot_1')
     site.stop()
     site.picture(
         lambda p: (
@@ -215,9 +215,9 @@ def steady_fields(site: Site) -> dict[str, object]:
     """Return the fields of the picture once they have not changed for three seconds."""
 
     def before_and_after() -> tuple[dict[str, object], dict[str, object]]:
-        before = fields_of(site.http('picture'))
+        before = fields_of(site.http('/api/snapshot'))
         time.sleep(3.0)
-        return before, fields_of(site.http('picture'))
+        return before, fields_of(site.http('/api/snapshot'))
 
     return wait_until(before_and_after, lambda both: both[0] == both[1])[0]
 
@@ -356,7 +356,7 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
         work_until_stopped(site, model)
 
         def differences() -> list[tuple[str, object, object]]:
-            found, shared = fields_of(site.http('picture')), on_a_shared_graph
+            found, shared = fields_of(site.http('/api/snapshot')), on_a_shared_graph
             paths = sorted(x for x in {*found, *shared} if found.get(x, ...) != shared.get(x, ...))
             return [(x, found.get(x), shared.get(x)) for x in paths]
 
