@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from functools import partial
 import math
 import threading
@@ -21,7 +21,7 @@ from nav_msgs.msg import Odometry
 from rcl_interfaces.msg import Log
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
-from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
+from rclpy.qos import QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.client import ObjectList, Status, SwarmClient
 from swarm_consensus.core.base.geometry.types import Point3
@@ -51,6 +51,7 @@ from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.live.answer_reader import AnswerReader
 from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
+from swarm_consensus.views.live.robot_nodes import RobotNode, RobotNodes
 from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.live.work_follower import WorkFollower
 from swarm_consensus.views.numbers import measured_numbers
@@ -73,33 +74,8 @@ SIGHTS_MAX = 10_000
 # A robot that accepts tasks reports its position about once a second.
 WORKER_AGE_MAX_S = 5.0
 
-_TYPES = {
-    'swarm_consensus/msg/RadioStatus': RadioStatus,
-    'swarm_consensus/msg/SwarmStatus': SwarmStatus,
-    'swarm_consensus/msg/Decision': Decision,
-    'swarm_consensus/msg/Belief': Belief,
-    'swarm_consensus/msg/Measurement': Measurement,
-    'swarm_consensus/msg/WorkerState': WorkerState,
-    'swarm_consensus/msg/WorkerCondition': WorkerCondition,
-    'swarm_consensus/msg/StopState': StopState,
-}
-_LATCHED = QoSProfile(
-    depth=100, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
-)
-# An observer must not block a robot or cause retransmissions.
-_NEWEST = QoSProfile(depth=10, reliability=ReliabilityPolicy.BEST_EFFORT)
 # All nodes of all robots share the topic.
 _MANY = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)
-_QOS = {
-    RadioStatus: _LATCHED,
-    SwarmStatus: _LATCHED,
-    Decision: _LATCHED,
-    Belief: _NEWEST,
-    Measurement: _NEWEST,
-    WorkerState: _NEWEST,
-    WorkerCondition: _NEWEST,
-    StopState: _LATCHED,
-}
 
 
 def hold_alarms(reasons: Mapping[str, str]) -> tuple[str, ...]:
@@ -113,32 +89,6 @@ def hold_alarms(reasons: Mapping[str, str]) -> tuple[str, ...]:
         if reason:
             robots.setdefault(reason, []).append(robot)
     return tuple(f'{", ".join(names)} must not move: {reason}' for reason, names in robots.items())
-
-
-@dataclass(slots=True)
-class _Station:
-    """
-    A consensus_node in the graph; its first status identifies the robot and swarm.
-
-    :param heard_s: observer's time of its last status.
-    :param early_radio: a radio status that waits for the first status of its boot.
-    :param odom_m: odometry position in `odom_frame`; None if none was received yet.
-    :param worker_m: position reported for tasks; `worker_s` is its observer's time.
-    """
-
-    namespace: str
-    name: str = ''
-    is_discovered: bool = False
-    topics: set[str] = field(default_factory=set)
-    robot: str = ''
-    swarm: str = ''
-    heard_s: float = -math.inf
-    early: list[Decision] = field(default_factory=list)
-    early_radio: RadioStatus | None = None
-    odom_m: Point3 | None = None
-    odom_frame: str = ''
-    worker_m: Point3 | None = None
-    worker_s: float = -math.inf
 
 
 class SwarmObserver:
@@ -170,12 +120,21 @@ class SwarmObserver:
         self._swarm = swarm
         self._chosen = bool(swarm)
         self._picture = picture or Picture()
-        self._odom = odom
         self._frame_id = frame_id
         # Other threads may read the state.
         self._lock = threading.Lock()
-        self._stations: dict[str, _Station] = {}
-        self._subscriptions: list[Any] = []
+        callbacks: dict[Any, Callable[[RobotNode, Any], None]] = {
+            SwarmStatus: self._on_status,
+            RadioStatus: self._on_radio,
+            Decision: self._on_decision,
+            Belief: self._on_belief,
+            Measurement: self._on_measurement,
+            WorkerState: self._on_worker,
+            WorkerCondition: self._on_condition,
+            StopState: self._on_stop,
+            Odometry: self._on_odom,
+        }
+        self._robot_nodes = RobotNodes(node, callbacks, odom)
         self._asked: SwarmClient | None = None
         self._work = WorkFollower(node, self._on_work)
         self._answers = AnswerReader(node)
@@ -194,9 +153,13 @@ class SwarmObserver:
                 node.create_timer(WORK_S, lambda: self._work.step(), clock=clock),
                 node.create_timer(READ_S, lambda: self._read_answers(), clock=clock),
             ]
-        self._hear(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
+        self._subscriptions: list[Any] = [
+            node.create_subscription(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
+        ]
         if logs:
-            self._hear(Log, '/rosout', self._on_log, _MANY)
+            self._subscriptions.append(
+                node.create_subscription(Log, '/rosout', self._on_log, _MANY)
+            )
 
     def close(self) -> None:
         """Remove all subscriptions and timers; do not call this while a callback runs."""
@@ -205,6 +168,7 @@ class SwarmObserver:
             self._node.destroy_timer(self._timers.pop())
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
+        self._robot_nodes.close()
         self._work.close()
         self._answers.close()
         if self._asked is not None:
@@ -240,7 +204,7 @@ class SwarmObserver:
         if not namespace:
             return RobotDetails()
         with self._lock:
-            namespaces = [each.namespace for each in self._stations.values()]
+            namespaces = [each.namespace for each in self._robot_nodes.all()]
             return self._reports.details(namespace, namespaces, self._clock.now_s())
 
     def namespace_of(self, robot: str) -> str:
@@ -278,11 +242,11 @@ class SwarmObserver:
     def _running(self) -> Counter[str]:
         """Return the running swarms with their number of reporting robots."""
         since = self._clock.now_s() - ENDED_S
-        return Counter(each.swarm for each in self._stations.values() if each.heard_s >= since)
+        return Counter(each.swarm for each in self._robot_nodes.all() if each.heard_s >= since)
 
-    def _ours(self) -> list[_Station]:
+    def _ours(self) -> list[RobotNode]:
         return [
-            each for each in self._stations.values() if each.swarm and each.swarm == self._swarm
+            each for each in self._robot_nodes.all() if each.swarm and each.swarm == self._swarm
         ]
 
     # -- finding robots ----------------------------------------------------------------------------
@@ -293,30 +257,7 @@ class SwarmObserver:
             return
         self._clock.simulated = self._node.count_publishers('/clock') > 0
         self._follow()
-        for name, namespace in self._node.get_node_names_and_namespaces():
-            station = self._stations.get(f'{namespace}:{name}')
-            if station is not None and station.is_discovered:
-                continue
-            topics = topics_of(self._node, name, namespace)
-            if not topics:
-                continue
-            if station is None:
-                station = _Station(namespace, name)
-                with self._lock:
-                    self._stations[f'{namespace}:{name}'] = station
-                if self._odom:
-                    topic = f'{namespace.rstrip("/")}/{self._odom}'
-                    self._hear(Odometry, topic, self._on_odom(station), _NEWEST)
-            # Only `measurement` is optional. One more look finds it, if it was announced last.
-            station.is_discovered = all(
-                kind in {topics.get(topic) for topic in station.topics}
-                for kind, message_type in _TYPES.items()
-                if message_type is not Measurement
-            )
-            for topic, kind in topics.items():
-                if kind in _TYPES and topic not in station.topics:
-                    station.topics.add(topic)
-                    self._subscribe(station, topic, _TYPES[kind])
+        self._robot_nodes.discover()
 
     def _follow(self) -> None:
         """Switch from an ended swarm to a running one, unless the swarm was set explicitly."""
@@ -329,36 +270,20 @@ class SwarmObserver:
             self._work.close()
             self._work = WorkFollower(self._node, self._on_work)
 
-    def _subscribe(self, station: _Station, topic: str, kind: Any) -> None:
-        receive: Callable[[Any], None] = {
-            SwarmStatus: lambda message: self._on_status(station, message),
-            RadioStatus: lambda message: self._on_radio(station, message),
-            Decision: lambda message: self._on_decision(station, message),
-            Belief: lambda message: self._on_belief(station, message),
-            Measurement: lambda message: self._on_measurement(station, message),
-            WorkerState: lambda message: self._on_worker(station, message),
-            WorkerCondition: lambda message: self._on_condition(station, message),
-            StopState: lambda message: self._on_stop(station, message),
-        }[kind]
-        self._hear(kind, topic, receive, _QOS[kind])
-
-    def _hear(self, kind: Any, topic: str, receive: Callable[[Any], None], qos: QoSProfile) -> None:
-        self._subscriptions.append(self._node.create_subscription(kind, topic, receive, qos))
-
     # -- subscription callbacks --------------------------------------------------------------------
 
-    def _on_status(self, station: _Station, message: SwarmStatus) -> None:
+    def _on_status(self, sender: RobotNode, message: SwarmStatus) -> None:
         try:
             status = status_from_message(message)
         except ValueError as error:
-            self._odd_message(station, error)
+            self._odd_message(sender, error)
             return
         with self._lock:
-            station.robot = status.robot
-            station.swarm = status.swarm
-            station.heard_s = self._clock.now_s()
+            sender.robot = status.robot
+            sender.swarm = status.swarm
+            sender.heard_s = self._clock.now_s()
             self._swarm = self._swarm or status.swarm
-            if station.swarm != self._swarm:
+            if sender.swarm != self._swarm:
                 return
             self._clock.tell_stamp(status.robot, stamp_to_ns(message.stamp) / 1e9)
             self._work.on_status(status)
@@ -368,23 +293,23 @@ class SwarmObserver:
                     status, sees=seen.sees, sight_problems=seen.problems, admission=seen.admission
                 )
             self._picture.tell_status(status, self._clock.now_ns(), stamp_to_ns(message.stamp))
-            if station.early_radio is not None:
-                self._tell_radio(station, station.early_radio)
-            early = station.early
-            station.early = []
+            if sender.early_radio is not None:
+                self._tell_radio(sender, sender.early_radio)
+            early = sender.early
+            sender.early = []
             for decision in early:
-                self._tell_decision(station, decision)
+                self._tell_decision(sender, decision)
 
-    def _on_radio(self, station: _Station, message: RadioStatus) -> None:
+    def _on_radio(self, sender: RobotNode, message: RadioStatus) -> None:
         with self._lock:
-            self._tell_radio(station, message)
+            self._tell_radio(sender, message)
 
-    def _tell_radio(self, station: _Station, message: RadioStatus) -> None:
+    def _tell_radio(self, sender: RobotNode, message: RadioStatus) -> None:
         stamp_ns = stamp_to_ns(message.stamp)
         taken = message.swarm == self._swarm and self._picture.tell_radio(
             message.robot, message.incarnation, radio_from_message(message), stamp_ns
         )
-        station.early_radio = None if taken else message
+        sender.early_radio = None if taken else message
 
     def _on_diagnostics(self, message: DiagnosticArray) -> None:
         stamp_s = stamp_to_ns(message.header.stamp) / 1e9
@@ -415,48 +340,48 @@ class SwarmObserver:
         with self._lock:
             report_log(self._reports, message, self._clock.now_s())
 
-    def _on_decision(self, station: _Station, message: Decision) -> None:
+    def _on_decision(self, sender: RobotNode, message: Decision) -> None:
         with self._lock:
-            if station.swarm and station.swarm == self._swarm:
-                self._tell_decision(station, message)
+            if sender.swarm and sender.swarm == self._swarm:
+                self._tell_decision(sender, message)
             else:
-                station.early.append(message)
-                del station.early[:-EARLY_MAX]
+                sender.early.append(message)
+                del sender.early[:-EARLY_MAX]
 
-    def _tell_decision(self, station: _Station, message: Decision) -> None:
+    def _tell_decision(self, sender: RobotNode, message: Decision) -> None:
         try:
             decision = decision_from_message(message)
         except ValueError as error:
-            self._odd_message(station, error)
+            self._odd_message(sender, error)
             return
-        self._picture.tell_decision(station.robot, decision, stamp_to_ns(message.stamp))
+        self._picture.tell_decision(sender.robot, decision, stamp_to_ns(message.stamp))
 
     def _read_answers(self) -> None:
         if self._closed:
             return
         with self._lock:
-            stations = {station.robot: station for station in self._ours()}
+            senders = {sender.robot: sender for sender in self._ours()}
             reads = self._picture.begin_reads(self._clock.now_ns(), self._answers.free_slots())
         for read in reads:
-            if (station := stations.get(read.robot)) is not None:
-                receive = partial(self._on_answer, station, read)
-                self._answers.read(station.name, station.namespace, read.known.subject, receive)
+            if (sender := senders.get(read.robot)) is not None:
+                receive = partial(self._on_answer, sender, read)
+                self._answers.read(sender.name, sender.namespace, read.known.subject, receive)
 
-    def _on_answer(self, station: _Station, read: AnswerRead, response: Read.Response) -> None:
+    def _on_answer(self, sender: RobotNode, read: AnswerRead, response: Read.Response) -> None:
         try:
             found = next(map(decision_from_message, response.decisions), None)
         except ValueError as error:
-            self._odd_message(station, error)
+            self._odd_message(sender, error)
             return
         if response.status == Status.DECIDED:
             with self._lock:
                 self._picture.end_read(read, found, response.applied_index)
 
-    def _on_belief(self, station: _Station, message: Belief) -> None:
+    def _on_belief(self, sender: RobotNode, message: Belief) -> None:
         with self._lock:
-            if station.swarm and station.swarm == self._swarm:
+            if sender.swarm and sender.swarm == self._swarm:
                 self._picture.tell_belief(
-                    station.robot,
+                    sender.robot,
                     message.subject,
                     message.labels,
                     message.labels_hash,
@@ -464,44 +389,41 @@ class SwarmObserver:
                     self._clock.now_ns(),
                 )
 
-    def _on_measurement(self, station: _Station, message: Measurement) -> None:
+    def _on_measurement(self, sender: RobotNode, message: Measurement) -> None:
         numbers = measured_numbers(message.names, message.values, message.deviations)
         with self._lock:
-            if station.swarm and station.swarm == self._swarm:
+            if sender.swarm and sender.swarm == self._swarm:
                 now_ns = self._clock.now_ns()
-                self._picture.tell_measurement(station.robot, message.subject, numbers, now_ns)
+                self._picture.tell_measurement(sender.robot, message.subject, numbers, now_ns)
 
-    def _on_worker(self, station: _Station, message: WorkerState) -> None:
+    def _on_worker(self, sender: RobotNode, message: WorkerState) -> None:
         place = _place(message)
         with self._lock:
-            report_worker(self._reports, station.namespace, message, self._clock.now_s())
+            report_worker(self._reports, sender.namespace, message, self._clock.now_s())
             if message.on_duty and place is not None:
-                station.worker_m = place
-                station.worker_s = self._clock.now_s()
+                sender.worker_m = place
+                sender.worker_s = self._clock.now_s()
 
-    def _on_condition(self, station: _Station, told: WorkerCondition) -> None:
+    def _on_condition(self, sender: RobotNode, told: WorkerCondition) -> None:
         with self._lock:
             self._reports.add_condition(
-                station.namespace, told.battery, told.code, told.reason, self._clock.now_s()
+                sender.namespace, told.battery, told.code, told.reason, self._clock.now_s()
             )
 
-    def _on_stop(self, station: _Station, message: StopState) -> None:
+    def _on_stop(self, sender: RobotNode, message: StopState) -> None:
         with self._lock:
-            self._reports.add_hold(station.namespace, message.stops, message.reason)
+            self._reports.add_hold(sender.namespace, message.stops, message.reason)
 
-    def _on_odom(self, station: _Station) -> Callable[[Odometry], None]:
-        def take(message: Odometry) -> None:
-            place = _place(message.pose.pose.position)
-            if place is not None:
-                with self._lock:
-                    station.odom_m = place
-                    station.odom_frame = message.header.frame_id
+    def _on_odom(self, sender: RobotNode, message: Odometry) -> None:
+        place = _place(message.pose.pose.position)
+        if place is not None:
+            with self._lock:
+                sender.odom_m = place
+                sender.odom_frame = message.header.frame_id
 
-        return take
-
-    def _odd_message(self, station: _Station, error: ValueError) -> None:
+    def _odd_message(self, sender: RobotNode, error: ValueError) -> None:
         text = (
-            f'ignoring a message from {station.namespace}: {error}; does that robot run a newer '
+            f'ignoring a message from {sender.namespace}: {error}; does that robot run a newer '
             'release?'
         )
         if text not in self._odd:
@@ -528,8 +450,8 @@ class SwarmObserver:
                 self._picture.tell_objects(())
             self._asked.objects.on_map(self._on_map)
         if self._work.robot != robot or self._work.client is not self._asked:
-            key = next(key for key, each in self._stations.items() if each.namespace == namespace)
-            topics = topics_of(self._node, key.rpartition(':')[2], namespace)
+            name = next(x.name for x in self._robot_nodes.all() if x.namespace == namespace)
+            topics = topics_of(self._node, name, namespace)
             self._work.follow(robot, self._asked, topics)
 
     def _on_map(self, found: ObjectList) -> None:
