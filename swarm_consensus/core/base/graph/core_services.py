@@ -16,7 +16,7 @@ CORE_SERVICES: tuple[Name, ...] = (
         rank=1,
         stations=offer(_PROPOSE),
         channel=ChannelValues(
-            'ProposeRequest', 'StampedProposal', 'subjects.messages', idempotent=True
+            'ProposeRequest', 'StampedProposal', 'decide.beliefs.messages', idempotent=True
         ),
     ),
     service(
@@ -26,7 +26,7 @@ CORE_SERVICES: tuple[Name, ...] = (
         rank=2,
         stations=offer(READ_DECISIONS),
         channel=ChannelValues(
-            'DecisionReadRequest', 'StampedReading', 'subjects.messages', idempotent=True
+            'DecisionReadRequest', 'StampedReading', 'decide.beliefs.messages', idempotent=True
         ),
     ),
     service(
@@ -35,7 +35,7 @@ CORE_SERVICES: tuple[Name, ...] = (
         'Make another robot the leader.',
         rank=3,
         stations=offer(Right('transfer_leadership', Use.CHANGE, 'Choose the leader.')),
-        channel=ChannelValues('TransferRequest', 'TransferResponse', 'membership.messages'),
+        channel=ChannelValues('TransferRequest', 'TransferResponse', 'members.messages'),
     ),
     service(
         'change_membership',
@@ -43,6 +43,6 @@ CORE_SERVICES: tuple[Name, ...] = (
         'Choose which robots vote and which only hold the log.',
         rank=4,
         stations=offer(Right('change_members', Use.CHANGE, 'Add and remove voters and learners.')),
-        channel=ChannelValues('VoterChangeRequest', 'VoterChangeResponse', 'membership.messages'),
+        channel=ChannelValues('VoterChangeRequest', 'VoterChangeResponse', 'members.messages'),
     ),
 )
