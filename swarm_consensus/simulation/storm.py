@@ -222,12 +222,12 @@ class Storm:
         }
         if len(set(stand.values())) != 1:
             return f'the robots have applied different logs: {stand}'
-        standings = {
+        hashes = {
             name: 0 if robot.probe is None else robot.probe.state_hash
             for name, robot in facts.items()
         }
-        if len(set(standings.values())) != 1:
-            return f'the robots have settled different epochs: {standings}'
+        if len(set(hashes.values())) != 1:
+            return f'the robots have settled different epochs: {hashes}'
         for name, robot in facts.items():
             if robot.probe is not None and name not in robot.probe.membership.robots:
                 return f'{name} has not been readmitted to the log'
