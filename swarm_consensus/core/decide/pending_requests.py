@@ -18,6 +18,7 @@ from swarm_consensus.core.decide.beliefs.messages import (
     DecideResponse,
     DecisionReadRequest,
     DecisionReadResponse,
+    failed_read,
 )
 from swarm_consensus.core.decide.fusion.contradiction import DISAGREE
 from swarm_consensus.core.decide.values.types import Decision, Level, RoundView, Status, no_answer
@@ -78,16 +79,7 @@ class Requests:
         waiting = self._reads.pop(request_id, None)
         self._confirmed.pop(request_id, None)
         if waiting is not None:
-            outputs.append(
-                DecisionReadResponse(
-                    waiting.request.key,
-                    status,
-                    reason,
-                    applied_index=0,
-                    applied_digest='',
-                    decisions=(),
-                )
-            )
+            outputs.append(failed_read(waiting.request.key, status, reason))
 
     def answer_confirmed_reads(
         self,

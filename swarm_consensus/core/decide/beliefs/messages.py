@@ -78,15 +78,7 @@ class DecisionReadRequest(FeatureInput):
 
     def refused_without_log(self, reason: str) -> DecisionReadResponse | None:
         """Refuse a linearizable read; any other is served from the local state."""
-        refused = DecisionReadResponse(
-            key=self.key,
-            status=Status.REFUSED,
-            reason=reason,
-            applied_index=0,
-            applied_digest='',
-            decisions=(),
-        )
-        return refused if self.linearizable else None
+        return failed_read(self.key, Status.REFUSED, reason) if self.linearizable else None
 
 
 @value
@@ -166,6 +158,13 @@ class DecisionReadResponse(FeatureOutput):
     applied_digest: str
     decisions: tuple[Decision, ...]
     history_from: int = 0
+
+
+def failed_read(key: int, status: Status, reason: str) -> DecisionReadResponse:
+    """Return the response to a read that has no result."""
+    return DecisionReadResponse(
+        key, status, reason, applied_index=0, applied_digest='', decisions=()
+    )
 
 
 @value

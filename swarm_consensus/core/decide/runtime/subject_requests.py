@@ -33,6 +33,7 @@ from swarm_consensus.core.decide.beliefs.messages import (
     ProposeRequest,
     ProposeResponse,
     SubjectInput,
+    failed_read,
 )
 from swarm_consensus.core.decide.exchange.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.decide.pending_requests import REQUESTS_MAX
@@ -236,7 +237,7 @@ class SubjectRequests(Feature):
         if proposals and leads:
             self._evidence.send_gathered_to_voters()
         for command in proposals:
-            ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
+            ticks = self._to_ticks(self._config.proposal_timeout_ns)
             self._raft.propose(command.request_id, self._codec.encode(command), ticks)
         self._publish(decisions, outputs)
         if self._coordinator.has_partial_evidence and not self._raft.has_quorum:
@@ -346,16 +347,7 @@ class SubjectRequests(Feature):
             request.timeout_ns
         )
         if reason:
-            outputs.append(
-                DecisionReadResponse(
-                    request.key,
-                    Status.REFUSED,
-                    reason,
-                    applied_index=0,
-                    applied_digest='',
-                    decisions=(),
-                )
-            )
+            outputs.append(failed_read(request.key, Status.REFUSED, reason))
             return
         if request.subject and self._coordinator.level(request.subject) is Level.AGREED:
             self._agreed_handler.read(request, now_ns, outputs)

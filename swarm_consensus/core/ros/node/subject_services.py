@@ -22,7 +22,6 @@ from swarm_consensus.core.decide.beliefs.messages import (
     DecideRequest,
     DecisionMade,
     DecisionReadRequest,
-    DecisionReadResponse,
     DecisionRepeated,
     DecisionsRestored,
     DecisionUpdated,
@@ -30,6 +29,7 @@ from swarm_consensus.core.decide.beliefs.messages import (
     ProposeResponse,
     StampedProposal,
     StampedReading,
+    failed_read,
 )
 from swarm_consensus.core.decide.policy.policy import Policies
 from swarm_consensus.core.decide.values import types
@@ -157,9 +157,7 @@ class SubjectServices(NodePart):
         timeout_ns = duration_ns(request.timeout)
         answer = await self._ask(
             lambda key: from_message(DecisionReadRequest, request, key=key, timeout_ns=timeout_ns)
-        ) or DecisionReadResponse(
-            0, Status.REFUSED, INACTIVE, applied_index=0, applied_digest='', decisions=()
-        )
+        ) or failed_read(0, Status.REFUSED, INACTIVE)
         stamp = self._current_stamp()
         decisions = [convert.decision_to_message(each, stamp) for each in answer.decisions]
         return to_message(response, answer, decisions=decisions)

@@ -18,6 +18,7 @@ from swarm_consensus.core.decide.beliefs.messages import (
     DecisionReadResponse,
     ProposeRequest,
     ProposeResponse,
+    failed_read,
 )
 from swarm_consensus.core.decide.values.types import (
     ANY_REVISION,
@@ -194,16 +195,7 @@ class AgreedRequests:
             self._respond(proposal, refusal, now_ns, outputs)
             self._forget(agreed, request_id)
         for read in agreed.reads:
-            outputs.append(
-                DecisionReadResponse(
-                    key=read.request.key,
-                    status=Status.REFUSED,
-                    reason=reason,
-                    applied_index=0,
-                    applied_digest='',
-                    decisions=(),
-                )
-            )
+            outputs.append(failed_read(read.request.key, Status.REFUSED, reason))
         self._waiting -= len(agreed.reads)
         agreed.reads.clear()
 
@@ -252,16 +244,7 @@ class AgreedRequests:
         """Accept or refuse a linearizable read; see `propose` for `subject_of`."""
         agreed = None if self._waiting >= WAITING_MAX else subject_of()
         if agreed is None:
-            outputs.append(
-                DecisionReadResponse(
-                    key=request.key,
-                    status=Status.REFUSED,
-                    reason=TOO_MANY_WAIT,
-                    applied_index=0,
-                    applied_digest='',
-                    decisions=(),
-                )
-            )
+            outputs.append(failed_read(request.key, Status.REFUSED, TOO_MANY_WAIT))
             return
         agreed.reads.append(Read(request, now_ns + request.timeout_ns, agreed.ballots))
         self._waiting += 1
@@ -313,16 +296,7 @@ class AgreedRequests:
                 agreed.reads.append(read)
             else:
                 self._waiting -= 1
-                outputs.append(
-                    DecisionReadResponse(
-                        key=read.request.key,
-                        status=status,
-                        reason=reason,
-                        applied_index=0,
-                        applied_digest='',
-                        decisions=(),
-                    )
-                )
+                outputs.append(failed_read(read.request.key, status, reason))
 
 
 def read_answer(request: DecisionReadRequest, current: Decision | None) -> DecisionReadResponse:
