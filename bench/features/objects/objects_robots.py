@@ -218,8 +218,7 @@ def _messages(robots: list[Robot]) -> Iterator[tuple[int, int, object]]:
     sent = []
     for place, robot in enumerate(robots):
         robot.relay.pass_time(1)
-        effects = robot.relay.take_effects()
-        sent += [(place, send.message) for send in (effects.send if effects is not None else ())]
+        sent += [(place, send.message) for send in robot.relay.take_effects()]
     for sender, message in sent:
         for receiver in range(len(robots)):
             if receiver != sender:

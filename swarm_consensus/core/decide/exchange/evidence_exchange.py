@@ -348,13 +348,12 @@ class EvidenceExchange(Feature):
         has_backlog = sender.has_backlog(TrafficClass.BELIEF)
         holds_repairs = has_backlog or not self.pace.repairs.is_open(now_ns)
         holds_tables = has_backlog or not self.pace.tables.is_open(now_ns)
-        batches = [self._relay.take_effects(holds_repairs, hold_tables=holds_tables)]
+        sends = self._relay.take_effects(holds_repairs, hold_tables=holds_tables)
         if may_send:
             for fusion in self._fusions:
-                batches += fusion.take_effects()
-        for effects in batches:
-            for send in effects.send if effects is not None else ():
-                self._routes.send(send, now_ns)
+                sends += fusion.take_effects()
+        for send in sends:
+            self._routes.send(send, now_ns)
         self._routes.step(now_ns, may_send=may_send)
         self.due_ns = self._own_items.turn_ns
         if self._gatherer.due_ns is not None:

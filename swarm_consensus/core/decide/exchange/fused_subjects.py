@@ -9,7 +9,7 @@ from collections import Counter
 from random import Random
 from typing import Generic, Protocol, TypeVar
 
-from swarm_consensus.core.decide.protocol.effects import FusionEffects
+from swarm_consensus.core.decide.protocol.effects import FusionSend
 from swarm_consensus.core.decide.protocol.neighbours import Neighbours
 from swarm_consensus.core.decide.values.types import RobotEvidence
 from swarm_consensus.core.loop.interface.core import Core
@@ -31,7 +31,7 @@ class FusionProtocol(Protocol):
     def ticks_until_due(self) -> int:
         """Return the number of ticks, at least 1, until the next timer is due."""
 
-    def take_effects(self) -> FusionEffects | None:
+    def take_effects(self) -> list[FusionSend]:
         """Return the messages to send now."""
 
 
@@ -94,11 +94,11 @@ class FusedSubjects(Generic[WorkT]):
         held = self._coordinator.subjects.beliefs(subject, now_ns).get(self._config.robot)
         return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
 
-    def take_effects(self) -> list[FusionEffects | None]:
+    def take_effects(self) -> list[FusionSend]:
         """Return the messages to send now."""
-        effects: list[FusionEffects | None] = []
+        effects: list[FusionSend] = []
         for state in self._subjects.values():
-            effects.append(state.protocol.take_effects())
+            effects += state.protocol.take_effects()
             if state.protocol.dropped:
                 self._coordinator.dropped.update(state.protocol.dropped)
                 state.protocol.dropped.clear()

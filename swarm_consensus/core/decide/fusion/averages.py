@@ -16,8 +16,6 @@ import numpy as np
 
 from swarm_consensus.core.decide.fusion.rules import LOG_RATIO_MIN, Floats, normalise
 
-# Rules that can be computed as sums, unlike the median.
-
 
 def width(rule: str, labels: int) -> int:
     """Return the length of a robot's vector."""

@@ -95,7 +95,7 @@ def _trimmed_mean(rows: Rows, weights: Weights, trim: int) -> list[float]:
 
 
 def _sightings(rows: Rows, weights: Weights, trim: int) -> list[float]:
-    """Like `fusion.sightings`. The `trim` surest may be lies: they only prevent the first label."""
+    """Like `rules.sightings`. The `trim` surest may be lies: they only prevent the first label."""
     log_odds = sorted(weight * (row[1] - row[0]) for row, weight in zip(rows, weights, strict=True))
     if log_odds[-1] <= 0.0:
         return normalise([0.0, log_odds[-1]])

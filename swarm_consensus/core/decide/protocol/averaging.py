@@ -40,7 +40,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.protocol.effects import FusionEffects, FusionSend
+from swarm_consensus.core.decide.protocol.effects import FusionSend
 from swarm_consensus.core.decide.protocol.messages import (
     AGE_US_MAX,
     SHARES_MAX,
@@ -300,10 +300,10 @@ class Averaging:
 
     # -- output ------------------------------------------------------------------------------------
 
-    def take_effects(self) -> FusionEffects | None:
-        """Return the messages to send now, or None."""
+    def take_effects(self) -> list[FusionSend]:
+        """Return the messages to send now."""
         if self._now < self._round_due:
-            return None
+            return []
         self._round_due = self._now + self.config.round_ticks
         self.rounds += 1
         self._update_links()
@@ -312,7 +312,7 @@ class Averaging:
             self._on_root_heartbeat()
         self._oldest.record(root.index, root.epoch, self._oldest.own)
         if not self.links:
-            return None
+            return []
         served = list(self.links)[: self.config.shares_max]
         flowing = [self.links[robot] for robot in served if self.links[robot].is_open]
         if flowing:
@@ -342,4 +342,4 @@ class Averaging:
             oldest_us=oldest,
             shares=tuple(shares),
         )
-        return FusionEffects((FusionSend(message, f'shares {self.config.topic}', tuple(served)),))
+        return [FusionSend(message, f'shares {self.config.topic}', tuple(served))]

@@ -1,4 +1,4 @@
-"""Effects of one fusion step: the outgoing messages, in order."""
+"""The only effect of these protocols: an outgoing message."""
 
 from __future__ import annotations
 
@@ -19,10 +19,3 @@ class FusionSend:
     message: Message
     key: str = ''
     to: tuple[str, ...] = ()
-
-
-@value
-class FusionEffects:
-    """One batch of effects."""
-
-    send: tuple[FusionSend, ...] = ()

@@ -182,11 +182,6 @@ class Neighbours:
         return robot in self._near
 
     @property
-    def in_range(self) -> frozenset[str]:
-        """Return the robots in radio range."""
-        return frozenset(self._near)
-
-    @property
     def count(self) -> int:
         """Return the number of robots in radio range."""
         return len(self._near)

@@ -22,7 +22,7 @@ from collections.abc import Callable, Collection, Iterable
 from dataclasses import replace
 from random import Random
 
-from swarm_consensus.core.decide.protocol.effects import FusionEffects, FusionSend
+from swarm_consensus.core.decide.protocol.effects import FusionSend
 from swarm_consensus.core.decide.protocol.messages import (
     DIGESTS_MAX,
     ITEMS_MAX,
@@ -363,9 +363,9 @@ class Relay:
 
     def take_effects(
         self, hold: bool = False, *, hold_tables: bool | None = None
-    ) -> FusionEffects | None:
+    ) -> list[FusionSend]:
         """
-        Return the messages to send now, or None.
+        Return the messages to send now.
 
         :param hold: whether the radio is congested; deferrable messages such as relays are then
             held.
@@ -381,11 +381,9 @@ class Relay:
                 self._send_version_vector(topic)
         if self._hello_due <= self._now:
             self._send_hello()
-        if not self._outbox:
-            return None
-        effects = FusionEffects(tuple(self._outbox))
+        sends = self._outbox
         self._outbox = []
-        return effects
+        return sends
 
     def _relay_due_items(self, *, hold: bool, hold_tables: bool) -> None:
         """Relay as many due items as fit into one message; the rest wait for the next tick."""

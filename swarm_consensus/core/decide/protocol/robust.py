@@ -24,7 +24,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.protocol.effects import FusionEffects, FusionSend
+from swarm_consensus.core.decide.protocol.effects import FusionSend
 from swarm_consensus.core.decide.protocol.messages import Estimate
 from swarm_consensus.core.decide.protocol.neighbours import Neighbours
 
@@ -141,20 +141,20 @@ class RobustEstimator:
         """Return the number of ticks (at least 1) until the next round."""
         return max(1, self._round_due - self._now)
 
-    def take_effects(self) -> FusionEffects | None:
-        """Return the messages to send now, or None."""
+    def take_effects(self) -> list[FusionSend]:
+        """Return the messages to send now."""
         if self._now < self._round_due:
-            return None
+            return []
         self._round_due = self._now + self.config.round_ticks
         self._run_round()
         if self.values is None:
-            return None
+            return []
         self.rounds += 1
         self._sequence += 1
         message = Estimate(
             self.config.topic, self.config.incarnation, self._sequence, tuple(self.values.tolist())
         )
-        return FusionEffects((FusionSend(message, f'estimate {self.config.topic}'),))
+        return [FusionSend(message, f'estimate {self.config.topic}')]
 
     def _run_round(self) -> None:
         stale = self._now - self.config.stale_ticks

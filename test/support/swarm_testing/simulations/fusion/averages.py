@@ -130,8 +130,7 @@ class Averages:
     def _speak(self, robot: int) -> None:
         for protocol in (self.relays[robot], self.averages[robot]):
             protocol.pass_time(1)
-            effects = protocol.take_effects()
-            for send in effects.send if effects else ():
+            for send in protocol.take_effects():
                 assert isinstance(send.message, (Hello, Shares))
                 if self._weigh:
                     size = len(MESSAGES.encode(send.message, send.to))

@@ -48,8 +48,7 @@ class Relays:
             self.relays[receiver].receive(self.names[sender], message)
         for robot, relay in enumerate(self.relays):
             relay.pass_time(1)
-            effects = relay.take_effects()
-            for send in effects.send if effects else ():
+            for send in relay.take_effects():
                 assert isinstance(send.message, (Hello, Items, Vector))
                 self.bytes[robot] += len(MESSAGES.encode(send.message, send.to))
                 self.radio.send(robot, send.message)

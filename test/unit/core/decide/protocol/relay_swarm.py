@@ -70,8 +70,7 @@ class RelaySwarm:
                 self.relays[receiver].receive(self.names[sender], message)
             for robot, relay in enumerate(self.relays):
                 relay.pass_time(1)
-                effects = relay.take_effects()
-                for send in effects.send if effects else ():
+                for send in relay.take_effects():
                     if isinstance(send.message, Items):
                         self.items_sent += len(send.message.items)
                     self.radio.send(robot, send.message)

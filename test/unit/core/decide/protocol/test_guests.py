@@ -19,7 +19,8 @@ def test_guest_is_neighbor_but_absent_from_masks() -> None:
     it.join('guest')
     assert it.on_hello('r2', hello(it, 0b111), 0)
     assert it.on_hello('guest', hello(it, 0b001), 0)
-    assert it.in_range == {'r2', 'guest'} and it.mask() == b'\x02'
+    assert it.count == 2 and it.is_in_range('r2') and it.is_in_range('guest')
+    assert it.mask() == b'\x02'
     # Averaging uses only the swarm's own robots.
     assert set(it.neighbour_masks()) == {1}
     # No robot is known to hear the guest, so its items are relayed; r2 hears r3, but the guest does
@@ -37,7 +38,7 @@ def test_slots_of_departed_guests_are_reused() -> None:
         it.on_hello(f'guest {number}', hello(it, 0), number)
         assert it.indexes[f'guest {number}'] == 3
         it.leave(f'guest {number}')
-    assert it.in_range == set() and set(it.indexes) == set(NAMED)
+    assert it.count == 0 and set(it.indexes) == set(NAMED)
     # The swarm's own robots keep their slots.
     it.leave('r2')
     assert it.indexes['r2'] == 1

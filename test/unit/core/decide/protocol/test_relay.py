@@ -172,8 +172,7 @@ def sent(one: Relay, ticks: int = 100) -> list[object]:
     found: list[object] = []
     for _ in range(ticks):
         one.pass_time(1)
-        effects = one.take_effects()
-        found += [send.message for send in effects.send] if effects else []
+        found += [send.message for send in one.take_effects()]
     return found
 
 
@@ -330,7 +329,7 @@ def test_relaying_is_deferred_under_congestion() -> None:
     for _ in range(40):
         one.pass_time(1)
         effects = one.take_effects(hold=True)
-        held += [send.message for send in effects.send] if effects else []
+        held += [send.message for send in effects]
     assert {type(message).__name__ for message in held} == {'Items', 'Hello'}
     assert [m.items[0].origin for m in held if isinstance(m, Items)] == ['a']
     later = sent(one, 5)
@@ -374,7 +373,7 @@ def test_repairs_for_many_robots_leave_in_several_steps() -> None:
     relay.pass_time(100)
     repairs = []
     while effects := relay.take_effects():
-        repairs += [send for send in effects.send if isinstance(send.message, Items)]
+        repairs += [send for send in effects if isinstance(send.message, Items)]
     assert sum(len(send.message.items) for send in repairs) == 9
     for send in repairs:
         assert send.to == tuple(sorted(robots[10:]))

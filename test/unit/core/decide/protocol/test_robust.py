@@ -68,8 +68,8 @@ class Crowd:
         for number, robot in enumerate(self.robots):
             robot.pass_time(1)
             effects = robot.take_effects()
-            if effects is not None and number not in self.liars:
-                message = effects.send[0].message
+            if effects and number not in self.liars:
+                message = effects[0].message
                 assert isinstance(message, Estimate)
                 said[number] = message.values
         for sender in range(len(self.robots)):
