@@ -232,7 +232,7 @@ def test_large_state_is_compacted_sent_and_backed_up_while_the_log_goes_on() -> 
     while swarm.state().index < 50:
         change(swarm, Put(f'key/{swarm.state().index}', bytes(32_000)))
     assert swarm.propose('sign').status.answered
-    assert len(raft._state.log.snapshot.data) < snapshot_taker.PART_BYTES
+    assert raft._state.log.snapshot is None
     swarm.put(swarm.first_leader, BackupRequest(1, True, SECOND))
     swarm.run(0.5)
     assert len(raft._state.log.snapshot.data) > 2 * snapshot_taker.PART_BYTES
