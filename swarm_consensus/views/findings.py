@@ -18,12 +18,12 @@ from swarm_consensus.core.health.finding_kinds import (
     ROBOT_LIED,
 )
 from swarm_consensus.core.health.nodes import failed_detector_finding
-from swarm_consensus.core.loop.values.events import RobotStatus
-from swarm_consensus.core.loop.values.robot_findings import (
+from swarm_consensus.core.health.robot.robot_findings import (
     DIRECT_LINK_FIX,
     no_progress,
     robot_findings,
 )
+from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.finding_kinds import SEVERAL_LEADERS
 from swarm_consensus.views.links import heard_peers, progress_problems

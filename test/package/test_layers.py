@@ -67,13 +67,13 @@ PURE = re.compile(
 WITH_ROS = re.compile(
     r'(cli|client|examples|operations|inference\.node|simulation\.(node|gazebo))\b'
     r'|views\.(live|console|http\.(api|backend|call|node|openapi|operation|polling|resources))\b'
-    r'|core\.(radio\.link\b|client\.(?!channel\b)|ros\.(?!patches|processes))'
+    r'|core\.(radio\.link\b|client\.(?!channel\b)|ros\.(?!patches|processes|sockets))'
     r'|core\.ros\.patches\.(?!catalog|findings|interface_imports|machine_id|native)'
     r'|features\.([\w.]+\.(node|client|cli)|fleet\.tasks\.worker|agents\.(assistant|cameras))\b'
     r'|features\.fleet\.routes\.(driver_node|wire)\b'
 )
 IN_LOOP = re.compile(
-    r'core\.(decide|log|loop|members|radio\.runtime)\b|features\.[\w.]+\.runtime\b'
+    r'core\.(decide|health|log|loop|members|radio\.runtime)\b|features\.[\w.]+\.runtime\b'
 )
 
 # A protocol gets time and random numbers from its caller, and does no I/O.

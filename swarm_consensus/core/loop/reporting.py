@@ -6,12 +6,12 @@ from typing import Any
 
 from swarm_consensus.core.decide.beliefs.belief_flow import BeliefFlow
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
+from swarm_consensus.core.health.robot.link_health import LinkHealth
 from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.status import RaftStatus
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
 from swarm_consensus.core.loop.interface.findings import FeatureFindings
-from swarm_consensus.core.loop.link_health import LinkHealth
 from swarm_consensus.core.loop.notices import DropNotices, RaftNotices
 from swarm_consensus.core.loop.values.events import (
     FlowNotification,

@@ -25,7 +25,6 @@ from rclpy.exceptions import NameValidationException
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.signals import SignalHandlerOptions
 
-from swarm_consensus.core.base.descriptors import open_descriptors
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.reasons import CANNOT_START
@@ -44,6 +43,7 @@ from swarm_consensus.core.ros.processes.shared_memory import SegmentWatch, resum
 from swarm_consensus.core.ros.processes.stacks import save_stacks
 from swarm_consensus.core.ros.processes.supervision import RESTART_SIGNAL
 from swarm_consensus.core.ros.processes.watchdog_timer import Watchdog, WatchdogTimer
+from swarm_consensus.core.ros.sockets.descriptors import open_descriptors
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.settings.given_parameters import why_unreadable
 

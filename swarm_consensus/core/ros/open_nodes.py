@@ -16,14 +16,14 @@ import time
 from swarm_consensus.core.health.open_nodes import NAMES_MAX, OpenNodes
 from swarm_consensus.core.ros.host_addresses import addresses_except
 from swarm_consensus.core.ros.processes import middleware
-from swarm_consensus.core.ros.processes.bound_sockets import (
+from swarm_consensus.core.ros.processes.domains import dds_ports
+from swarm_consensus.core.ros.sockets.bound_sockets import (
     BoundSocket,
     bound_sockets,
     owners,
     process_file,
     process_name,
 )
-from swarm_consensus.core.ros.processes.domains import dds_ports
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 PERIOD_S = 5.0

@@ -14,7 +14,7 @@ from swarm_consensus.core.health.machine import MachineReport
 from swarm_consensus.core.health.open_nodes import NAMES_MAX, OpenNodes
 from swarm_consensus.core.ros import open_nodes
 from swarm_consensus.core.ros.open_nodes import OpenNodeWatch, find_open_nodes
-from swarm_consensus.core.ros.processes import bound_sockets
+from swarm_consensus.core.ros.sockets import bound_sockets
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.operations.doctor.open_nodes import examine_open_nodes, observe_open_nodes

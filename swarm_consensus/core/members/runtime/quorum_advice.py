@@ -15,10 +15,10 @@ from __future__ import annotations
 from typing import Any
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.health.robot.robot_findings import DIRECT_LINK_FIX, describe_unheard
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import Feature
 from swarm_consensus.core.loop.values.events import Notice, Output
-from swarm_consensus.core.loop.values.robot_findings import DIRECT_LINK_FIX, describe_unheard
 from swarm_consensus.core.members.messages import KnownVoters
 from swarm_consensus.core.radio.guard import Receipt
 

@@ -339,6 +339,6 @@ def array_header(length: int) -> bytes:
 def _truncated_error(error: Exception, message: object = None) -> str:
     """Return an error's text, truncated because a peer can make it very long."""
     # Only errors need this, and a client loads as little as it can.
-    from swarm_consensus.core.base.field_paths import readable
+    from swarm_consensus.core.radio.wire.field_paths import readable
 
     return readable(error, message)[:_REASON_CHARACTERS_MAX]

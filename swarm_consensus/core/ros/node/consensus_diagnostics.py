@@ -13,8 +13,8 @@ from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
 from swarm_consensus.core.health.finding_kinds import MEMBERS_DIFFER, NAME_CONFLICT
+from swarm_consensus.core.health.robot.robot_findings import quorum_finding, robot_findings
 from swarm_consensus.core.loop.values.events import PeerLink, RadioStatus, RobotStatus
-from swarm_consensus.core.loop.values.robot_findings import quorum_finding, robot_findings
 from swarm_consensus.core.manifest import Diagnostic, manifests
 from swarm_consensus.core.members.protocol.messages import MemberState
 

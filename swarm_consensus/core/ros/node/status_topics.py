@@ -16,10 +16,10 @@ from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineMonitor
 from swarm_consensus.core.health.open_nodes import OpenNodes
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.health.wifi import PowerSavingWatch
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.loop.values.events import Misbehaved, RobotStatus, StatusReport
-from swarm_consensus.core.loop.values.robot_findings import robot_findings
 from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.host_addresses import AddressWatch
 from swarm_consensus.core.ros.node.consensus_diagnostics import (

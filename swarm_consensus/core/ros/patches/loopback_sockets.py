@@ -13,8 +13,8 @@ from functools import cache
 from typing import Any
 import warnings
 
-from swarm_consensus.core.base.udp_sockets import bind_to_loopback, udp_sockets
 from swarm_consensus.core.ros.patches.catalog import LOOPBACK_SOCKETS
+from swarm_consensus.core.ros.sockets.udp_sockets import bind_to_loopback, udp_sockets
 
 # RTPS 2.5, 9.6.2.3.
 _FIRST_PORT = 7400

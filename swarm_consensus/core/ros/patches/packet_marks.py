@@ -20,10 +20,15 @@ import threading
 import time
 from typing import Any
 
-from swarm_consensus.core.base.udp_sockets import dscp_of, dscp_setter, is_connected, udp_sockets
 from swarm_consensus.core.radio.pacing.marks import dscp_by_class
 from swarm_consensus.core.radio.wire.frame import TRAFFIC_CLASS_AT, TrafficClass
 from swarm_consensus.core.ros.patches.catalog import PACKET_MARKS
+from swarm_consensus.core.ros.sockets.udp_sockets import (
+    dscp_of,
+    dscp_setter,
+    is_connected,
+    udp_sockets,
+)
 
 # A payload of this size may be an image.
 IMAGE_BYTES_MIN = 1024

@@ -5,8 +5,12 @@ from __future__ import annotations
 from collections.abc import Container
 import socket
 
-from swarm_consensus.core.base.udp_sockets import receive_queue, set_receive_buffer, udp_sockets
 from swarm_consensus.core.ros.patches.catalog import RECEIVE_BUFFERS
+from swarm_consensus.core.ros.sockets.udp_sockets import (
+    receive_queue,
+    set_receive_buffer,
+    udp_sockets,
+)
 
 # Linux doubles the size, which then holds a raw 4K image. Only queued datagrams use memory.
 IMAGE_BUFFER_BYTES = 16 << 20

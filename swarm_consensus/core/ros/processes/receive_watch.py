@@ -13,8 +13,8 @@ from collections.abc import Callable, Iterator
 import ctypes
 import socket
 
-from swarm_consensus.core.base.udp_sockets import udp_sockets
 from swarm_consensus.core.ros.processes.domains import dds_ports
+from swarm_consensus.core.ros.sockets.udp_sockets import udp_sockets
 
 PERIOD_S = 3.0
 # Consecutive checks that must find the same datagram. They are counted instead of timed, because a

@@ -15,8 +15,8 @@ from pathlib import Path
 import re
 import threading
 
-from swarm_consensus.core.base.descriptors import descriptor_target, open_descriptors
 from swarm_consensus.core.ros.processes.standalone import builtin_udp_variables
+from swarm_consensus.core.ros.sockets.descriptors import descriptor_target, open_descriptors
 
 PERIOD_S = 2.0
 # Names a JSON file with the variables that configure the node without shared memory.

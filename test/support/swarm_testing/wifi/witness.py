@@ -8,13 +8,13 @@ import math
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.loop.values.events import (
     FlowNotification,
     Output,
     RobotStatus,
     StatusReport,
 )
-from swarm_consensus.core.loop.values.robot_findings import robot_findings
 from swarm_consensus.core.members.messages import MemberChanged
 from swarm_consensus.features.stop.messages import StopNotification
 from swarm_testing.wifi.workload import LABELS, TIMED

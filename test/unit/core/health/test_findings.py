@@ -14,7 +14,7 @@ from swarm_consensus.core.health.finding import (
     findings_to_text,
     merge_findings,
 )
-from swarm_consensus.core.loop.values.robot_findings import robot_findings
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.views.findings import ALARMS_PER_CODE, alarm_lines
 
 

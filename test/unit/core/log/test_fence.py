@@ -26,7 +26,7 @@ from swarm_consensus.core.storage.generation import (
 from swarm_consensus.core.log.fence_messages import GenerationNews
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.loop.values.events import FrameArrived, Notice
-from swarm_consensus.core.loop.values.robot_findings import robot_findings
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.storage.memory import DurabilityPoint, SimulatedCrash
 from swarm_consensus.core.radio.wire.frame import FrameCounters
 from swarm_consensus.core.radio.framer import Framer

@@ -4,7 +4,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.loop.values.robot_findings import quorum_finding
+from swarm_consensus.core.health.robot.robot_findings import quorum_finding
 from swarm_consensus.core.members.messages import DepartureRequest, DepartureResponse
 from swarm_consensus.core.members.runtime.usual_voters import UsualVoters
 

@@ -7,8 +7,8 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.health.robot.robot_findings import quorum_finding
 from swarm_consensus.core.loop.values.events import Notice, StatusReport
-from swarm_consensus.core.loop.values.robot_findings import quorum_finding
 
 
 def settled(robots: int, seed: int = 1, **changes: object) -> tuple[VirtualSwarm, str, list[str]]:

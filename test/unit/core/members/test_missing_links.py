@@ -6,12 +6,12 @@ from collections.abc import Iterable
 
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.loop.values.events import Notice, StatusReport
-from swarm_consensus.core.loop.values.robot_findings import (
+from swarm_consensus.core.health.robot.robot_findings import (
     DIRECT_LINK_FIX,
     quorum_finding,
     robot_findings,
 )
+from swarm_consensus.core.loop.values.events import Notice, StatusReport
 from swarm_consensus.views.findings import swarm_findings
 
 FALSE_CAUSES = ('election_ticks', 'swarm.yaml')

@@ -13,10 +13,10 @@ from typing import NamedTuple
 
 import zenoh
 
-from swarm_consensus.core.base.udp_sockets import dscp_setter, udp_sockets
 from swarm_consensus.core.radio.link.zenoh.config import ALL_PRIORITIES
 from swarm_consensus.core.radio.pacing.marks import UNMARKED
 from swarm_consensus.core.ros.patches.packet_marks import marking_problem
+from swarm_consensus.core.ros.sockets.udp_sockets import dscp_setter, udp_sockets
 
 
 class _Connection(NamedTuple):

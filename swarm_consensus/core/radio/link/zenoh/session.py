@@ -15,7 +15,6 @@ import threading
 
 import zenoh
 
-from swarm_consensus.core.base.udp_sockets import multicasts_on_loopback, udp_sockets
 from swarm_consensus.core.radio.link.settings import LinkSettings
 from swarm_consensus.core.radio.link.zenoh import config
 from swarm_consensus.core.radio.link.zenoh.addresses import router_endpoints
@@ -25,6 +24,7 @@ from swarm_consensus.core.ros.exit_deadline import CleanupThread
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 from swarm_consensus.core.ros.patches.loopback_sockets import bind_ports
 from swarm_consensus.core.ros.processes.host_names import HostNames
+from swarm_consensus.core.ros.sockets.udp_sockets import multicasts_on_loopback, udp_sockets
 
 CHECK_PERIOD_S = 0.5
 # A session is replaced after this many periods in which it sent frames and received none.

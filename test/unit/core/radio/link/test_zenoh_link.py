@@ -16,10 +16,10 @@ from swarm_testing.polling import wait_until
 from swarm_testing.zenoh_network import expire, frame, make_certificates, router_config, zenoh_link
 import zenoh
 
-from swarm_consensus.core.base.udp_sockets import udp_sockets
 from swarm_consensus.core.loop.values.events import FrameUnreadable
 from swarm_consensus.core.radio.link.zenoh import session
 from swarm_consensus.core.radio.wire.frame import TrafficClass
+from swarm_consensus.core.ros.sockets.udp_sockets import udp_sockets
 
 
 @pytest.fixture

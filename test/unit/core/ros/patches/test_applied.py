@@ -15,7 +15,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation as native
 from rclpy.parameter import Parameter
 from rosgraph_msgs.msg import Clock
 from swarm_consensus.cli._support.version import version_lines
-from swarm_consensus.core.base.udp_sockets import dscp_of, udp_sockets
+from swarm_consensus.core.ros.sockets.udp_sockets import dscp_of, udp_sockets
 from swarm_consensus.core.ros.patches import node_internals, packet_marks, parking
 from swarm_consensus.core.ros.context import init_ros, make_executor
 from swarm_consensus.core.ros.qos import latched_qos

@@ -6,10 +6,10 @@ import socket
 
 import pytest
 
-from swarm_consensus.core.base.udp_sockets import receive_queue, set_receive_buffer
 from swarm_consensus.core.ros.patches.catalog import OFF_VARIABLE
 from swarm_consensus.core.ros.patches.receive_buffers import granted_buffer_bytes, relieve_sockets
 from swarm_consensus.core.ros.processes.standalone import builtin_udp_variables
+from swarm_consensus.core.ros.sockets.udp_sockets import receive_queue, set_receive_buffer
 
 SMALL_BYTES = 8192
 

@@ -27,7 +27,7 @@ USERS_PROFILE = """<profiles xmlns="http://www.eprosima.com/XMLSchemas/fastRTPS_
 # Prints the address and the device of each UDP socket.
 PRINT_SOCKETS = """
 import json, socket
-from swarm_consensus.core.base.udp_sockets import udp_sockets
+from swarm_consensus.core.ros.sockets.udp_sockets import udp_sockets
 found = set()
 for descriptor, _ in udp_sockets():
     with socket.fromfd(descriptor, socket.AF_INET, socket.SOCK_DGRAM) as each:

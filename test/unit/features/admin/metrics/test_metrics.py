@@ -11,8 +11,8 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.loop.values.events import PeerLink, RobotStatus, StatusReport
-from swarm_consensus.core.loop.values.robot_findings import robot_findings
 from swarm_consensus.features.admin.metrics.cli.monitoring import RULES
 from swarm_consensus.features.admin.metrics.collector import RobotMetrics
 from swarm_consensus.features.admin.metrics.vitals import LATE_S, START_S, Vitals

@@ -14,7 +14,7 @@ import socket
 import struct
 from typing import NamedTuple
 
-from swarm_consensus.core.base.descriptors import open_descriptors
+from swarm_consensus.core.ros.sockets.descriptors import open_descriptors
 
 # Size of `struct sockaddr_in`.
 _ADDRESS_BYTES = 16
