@@ -121,24 +121,18 @@ class DecisionCoordinator:
         self.fused = FusedAnswers(config.robot, self.subjects, self.support)
         self.belief_health = BeliefHealth(config, policies)
         self.vote_listeners: list[VoteListener] = []
-        # These parts call the coordinator, so they are created later. Each attaches itself once.
+        self.has_partial_evidence = False
+        # The agreed level calls the coordinator, so it is created later, and attaches itself once.
         self._agreed: AgreedHooks | None = None
-        self._is_partial: Callable[[], bool] | None = None
 
     def attach_agreed_level(self, agreed: AgreedHooks) -> None:
         """Connect the level AGREED."""
         assert self._agreed is None
         self._agreed = agreed
 
-    def attach_exchange(self, has_partial_evidence: Callable[[], bool]) -> None:
-        """Connect the exchange of evidence (exchange/evidence_receivers.py)."""
-        assert self._is_partial is None
-        self._is_partial = has_partial_evidence
-
-    @property
-    def has_partial_evidence(self) -> bool:
-        """Return whether only the voters get all evidence on committed subjects, and propose."""
-        return self._is_partial is not None and self._is_partial()
+    def on_partial_evidence(self, *, is_partial: bool) -> None:
+        """Record whether only the voters get all evidence on committed subjects, and propose."""
+        self.has_partial_evidence = is_partial
 
     # -- evidence ----------------------------------------------------------------------------------
 

@@ -33,8 +33,6 @@ class EvidenceReceivers:
         self.gathers = False
         self.gathering_leader = ''
         self.gathering_robot = ''
-        self._is_partial = False
-        core.coordinator.attach_exchange(lambda: self._is_partial)
 
     def update(self, now_ns: int) -> bool:
         """
@@ -46,7 +44,9 @@ class EvidenceReceivers:
         overlay = core.sender.overlay
         large = overlay.large and not self.needs_range
         self._relay.for_voters = self.is_only_for_voters if large and overlay.audience else None
-        self._is_partial = large and core.config.robot not in core.raft.membership.voters
+        is_partial = large and core.config.robot not in core.raft.membership.voters
+        if is_partial != core.coordinator.has_partial_evidence:
+            core.coordinator.on_partial_evidence(is_partial=is_partial)
         self.gathers = (
             self._relay.for_voters is not None and overlay.channel_robots >= GATHER_ROBOTS_MIN
         )

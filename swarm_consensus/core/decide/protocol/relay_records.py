@@ -135,7 +135,8 @@ class RelayStore:
         """Store an item for `life` ticks, replacing its predecessor."""
         state = self.get_or_create(item.topic)
         self.topics.move_to_end(item.topic)
-        known = KnownItem(item.version, None, now)
+        version = item.version
+        known = KnownItem(version, None, now)
         if before := state.known.get(item.origin):
             known.relayed = before.relayed
             # Keep the due tick, so that a frequently replaced item is still relayed eventually.
@@ -144,17 +145,18 @@ class RelayStore:
         state.known[item.origin] = known
         if life > 0:
             known.item = item
-            state.digest ^= _item_hash(item.origin, item.version)
+            state.digest ^= _item_hash(item.origin, version)
             state.live += 1
             if life < FOR_EVER:
-                heapq.heappush(self._expiries, (now + life, item.topic, item.origin, item.version))
+                heapq.heappush(self._expiries, (now + life, item.topic, item.origin, version))
         return known
 
     def expire(self, topic: str, origin: str) -> None:
         """Expire an item but keep its version."""
         state = self.topics[topic]
         known = state.known[origin]
-        self.cancel_relay(topic, origin, known)
+        if known.needy or known.due >= 0:
+            self.cancel_relay(topic, origin, known)
         if known.item is not None:
             state.digest ^= _item_hash(origin, known.version)
             state.live -= 1
