@@ -251,11 +251,11 @@ def test_architecture_lists_the_directories_of_the_core() -> None:
 
 def test_reading_guide_of_the_architecture_names_real_files_and_every_feature() -> None:
     guide = (ROOT / 'ARCHITECTURE.md').read_text().partition('## Where to begin')[2]
-    engine, _, features = guide.partition('\n## ')[0].partition('| if you use |')
-    files = re.findall(r'`([\w/]+\.py)`', engine)
+    files = re.findall(r'`([\w/]+\.py)`', guide.partition('\n## ')[0])
+    features = guide.partition('| if you use |')[2].partition('\n\n')[0]
     assert files
     assert [file for file in files if not (SOURCE / file).exists()] == []
-    assert {'agreed', *re.findall(r'`(\w+)`', features)} == set(FEATURES)
+    assert set(re.findall(r'`(\w+)`', features)) == set(FEATURES)
 
 
 def test_readme_of_decide_names_real_files_and_every_directory() -> None:
