@@ -34,12 +34,14 @@ from swarm_consensus.core.client.open_calls import OpenCalls
 from swarm_consensus.core.client.robot_topics import RobotTopics, errors_to
 from swarm_consensus.core.client.service_calls import ServiceCall, ServiceRoutes
 from swarm_consensus.core.client.watches import Perishable, Watch, WatchIterator
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.core.manifest import requester_services
 from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.patches.action_client import ActionClient
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.qos import REQUESTS
+from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.srv import Read
 
 T = TypeVar('T')
@@ -175,6 +177,43 @@ class RobotConnection:
         if name in requester_services()[1].services:
             call.send_name = partial(self._name_sender.send, REQUESTER.get() or self._requester)
         return self._calls.start(call)
+
+    def read(
+        self, kind: Any, name: str, request: Any, answer: Callable[..., T], timeout: float
+    ) -> PollingFuture[T]:
+        """Ask a service that changes nothing; `answer` has the fields of its response."""
+        return self.ask(
+            kind,
+            name,
+            request,
+            convert=partial(from_message, answer),
+            otherwise=partial(answer, Status.UNKNOWN),
+            timeout=timeout,
+            retry=Resend.READ,
+        )
+
+    def change(
+        self,
+        kind: Any,
+        name: str,
+        request: Any,
+        outcome: Callable[..., T],
+        timeout: float,
+        *,
+        retry: Resend = Resend.ANY_ROBOT,
+        measure: Callable[[Any], Iterable[Measure]] | None = None,
+    ) -> PollingFuture[T]:
+        """Ask a service for a change; `outcome` has the fields of its response."""
+        return self.ask(
+            kind,
+            name,
+            request,
+            measure=measure,
+            convert=partial(from_message, outcome),
+            otherwise=lambda why: outcome(Status.UNKNOWN, f'{why}; it may yet be done'),
+            timeout=timeout,
+            retry=retry,
+        )
 
     def routes(self, kind: Any, name: str) -> ServiceRoutes:
         """Create the paths to a service."""

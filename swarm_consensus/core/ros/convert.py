@@ -10,11 +10,12 @@ from __future__ import annotations
 from array import array
 from collections.abc import Sequence
 import math
+from typing import Any, TypeVar
 
 from builtin_interfaces.msg import Time
 
 from swarm_consensus.core.decide.values.estimates import Quantity, estimates_for
-from swarm_consensus.core.decide.values.types import Decision, Level, Status, is_proposed
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, is_proposed, no_answer
 from swarm_consensus.core.log.raft.status import Role
 from swarm_consensus.core.loop.values.events import (
     FlowNotification,
@@ -37,6 +38,8 @@ from swarm_consensus.msg import PeerLink as PeerLinkMessage
 from swarm_consensus.msg import PeerStatus as PeerStatusMessage
 from swarm_consensus.msg import RadioStatus as RadioStatusMessage
 from swarm_consensus.msg import SwarmStatus as SwarmStatusMessage
+
+ResponseT = TypeVar('ResponseT', bound=Any)
 
 ROLES = {
     Role.FOLLOWER: SwarmStatusMessage.ROLE_FOLLOWER,
@@ -247,3 +250,18 @@ FRAME_TOPICS: dict[TrafficClass, str] = {
     TrafficClass.BELIEF: '/swarm/frames/belief',
     TrafficClass.BULK: '/swarm/frames/bulk',
 }
+
+
+def refuse(response: ResponseT, reason: str) -> ResponseT:
+    """Mark any service response as refused, leaving its other fields empty."""
+    fields = response.get_fields_and_field_types()
+    if 'decision' in fields:
+        decision = no_answer('', Level.COMMITTED, Status.REFUSED, reason)
+        response.decision = decision_to_message(decision, DecisionMessage().stamp)
+    if 'status' in fields:
+        response.status = int(Status.REFUSED)
+    if 'reason' in fields:
+        response.reason = reason
+    elif 'state' in fields and hasattr(response.state, 'reason'):
+        response.state.reason = reason
+    return response

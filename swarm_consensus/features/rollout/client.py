@@ -132,14 +132,8 @@ class RolloutMethods(ClientMethods):
         return self._change(operation, model, timeout, request_id)
 
     def _list(self, timeout: float) -> PollingFuture[ModelListing]:
-        return self._connection.ask(
-            ListModels,
-            'list_models',
-            ListModels.Request(),
-            convert=partial(from_message, ModelListing),
-            otherwise=lambda why: ModelListing(Status.UNKNOWN, why),
-            timeout=timeout,
-            retry=Resend.READ,
+        return self._connection.read(
+            ListModels, 'list_models', ListModels.Request(), ModelListing, timeout
         )
 
     def _change(

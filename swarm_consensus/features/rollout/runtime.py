@@ -13,6 +13,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.log.proposals import OperationKind
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.answers import local_status
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.core.radio.pacing.budget import TokenBucket
@@ -274,10 +275,10 @@ class RolloutFeature(Feature):
             return messages.ModelListing(Status.REFUSED, reason)
         table = self._table
         members = set(self._core.log_members.robots)
-        has_quorum = self._core.raft.has_quorum
+        status, reason = local_status(self._core.raft.has_quorum)
         return messages.ModelListing(
-            status=Status.DECIDED if has_quorum else Status.NO_QUORUM,
-            reason='' if has_quorum else 'this robot has no quorum; it may be out of date',
+            status=status,
+            reason=reason,
             models=tuple(_choice(table.models[name]) for name in sorted(table.models)),
             runners=tuple(table.runners(members)),
             away=tuple(sorted(members - self._alive(now_ns))),

@@ -12,7 +12,7 @@ import msgspec
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.features.tuning.messages import (
     PolicyListRequest,
@@ -39,9 +39,7 @@ class TuningServices(NodePart):
     ) -> KeyValue.Response:
         response.request_id = request.request_id
         if request.key not in _ACTIONS:
-            response.status = int(Status.REFUSED)
-            response.reason = f'`key` must be one of {", ".join(_ACTIONS)}'
-            return response
+            return refuse(response, f'`key` must be one of {", ".join(_ACTIONS)}')
         runtime_request = partial(
             TuningRequest,
             action=_ACTIONS[request.key],
@@ -58,9 +56,7 @@ class TuningServices(NodePart):
     async def _on_list(self, request: Range.Request, response: Range.Response) -> Range.Response:
         answer = await self._ask(PolicyListRequest)
         if answer is None:
-            response.status = int(Status.REFUSED)
-            response.reason = INACTIVE
-            return response
+            return refuse(response, INACTIVE)
         response.status = int(answer.listing.status)
         response.reason = answer.listing.reason
         response.items = [KeyValueItem(key='policies', value=msgspec.json.encode(answer.listing))]

@@ -19,7 +19,7 @@ from swarm_consensus.features.fleet.site.graph.parking import SpotKind
 from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.features.fleet.site.site import Site
 from swarm_testing.route_checker import RouteChecker, gap, reachable
-from swarm_testing.route_world import RouteWorld
+from swarm_testing.route_world import RouteWorld, all_waits
 
 RADIUS_M, CELL_M, TICK_S = 0.2, 0.05, 0.25
 FAULTS_S, PATIENCE_S = 25, 120
@@ -291,7 +291,7 @@ class FaultRun:
             routes = {
                 n: (_metres(r.points), r.reached, r.conflicts) for n, r in view.routes.items()
             }
-            self.checker.check_order(routes, view.all_waits())
+            self.checker.check_order(routes, all_waits(view))
             self.seen['lost'] += any(each.lost for each in view.routes.values())
             self.seen['cleared'] = int(view.cleared > 0)
 

@@ -14,6 +14,7 @@ from swarm_consensus.features.fleet.routes.protocol.clearance import ClearanceRu
 from swarm_consensus.features.fleet.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.fleet.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
+from swarm_consensus.features.fleet.routes.protocol.view import STRIDE
 from swarm_consensus.features.fleet.site.graph.parking import ParkingRules, plan_parking
 
 TOLERANCE_M = 0.1
@@ -373,3 +374,15 @@ class RouteWorld:
 
 def _edge(a, b):
     return frozenset((round(x * 100), round(y * 100)) for x, y in (a, b))
+
+
+def all_waits(view):
+    """Return the order of a `RouteView` as (robot, step, other robot, the step that it awaits)."""
+    if view.arrays is None:
+        return []
+    _, order = view.arrays
+    names = {route.slot: name for name, route in view.routes.items()}
+    return [
+        (names[waiting // STRIDE], waiting % STRIDE, names[awaited // STRIDE], awaited % STRIDE)
+        for waiting, awaited in order.T.tolist()
+    ]

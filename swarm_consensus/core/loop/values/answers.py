@@ -58,6 +58,13 @@ class LocalAnswer(Answer):
             self.raise_for_status()
 
 
+def local_status(has_quorum: bool) -> tuple[Status, str]:
+    """Return the status and reason of a `LocalAnswer` that a robot serves."""
+    if has_quorum:
+        return Status.DECIDED, ''
+    return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
+
+
 class Outcome(Answer):
     """Result of a change request."""
 

@@ -26,11 +26,10 @@ from rclpy.subscription import Subscription
 from rclpy.timer import Timer
 
 from swarm_consensus.core.base.reasons import SAME_NAMESPACE
-from swarm_consensus.core.decide.values.types import Level, Status, no_answer
-from swarm_consensus.core.ros import convert
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.processes.domains import domain_for
-from swarm_consensus.msg import Decision, SwarmStatus
+from swarm_consensus.msg import SwarmStatus
 
 STATUS = 'swarm_status'
 # Minimum interval between checks: each takes tens of microseconds, and there may be thousands of
@@ -44,21 +43,6 @@ IDENTIFY_S = 1.0
 def is_own(topic: str) -> bool:
     """Return whether a name is private to this robot; absolute names are shared."""
     return not topic.startswith('/') and topic != STATUS
-
-
-def refuse(response: Any, reason: str) -> Any:
-    """Mark any service response as refused, leaving its other fields empty."""
-    fields = response.get_fields_and_field_types()
-    if 'decision' in fields:
-        decision = no_answer('', Level.COMMITTED, Status.REFUSED, reason)
-        response.decision = convert.decision_to_message(decision, Decision().stamp)
-    if 'status' in fields:
-        response.status = int(Status.REFUSED)
-    if 'reason' in fields:
-        response.reason = reason
-    elif 'state' in fields and hasattr(response.state, 'reason'):
-        response.state.reason = reason
-    return response
 
 
 class NameConflicts:

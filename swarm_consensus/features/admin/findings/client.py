@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
@@ -38,14 +37,12 @@ class FindingMethods(ClientMethods):
         if not 0 <= event < 2**63:
             raise ValueError(f'event is {event}, give 0 or the event of the finding')
         request_id = self._connection.request_id(request_id)
-        return self._connection.ask(
+        return self._connection.change(
             AcknowledgeFinding,
             'acknowledge_finding',
             AcknowledgeFinding.Request(code=checked_text(code), event=event, request_id=request_id),
-            convert=lambda response: FindingOutcome(Status(response.status), response.reason),
-            otherwise=lambda why: FindingOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
-            timeout=timeout,
-            retry=Resend.ANY_ROBOT,
+            FindingOutcome,
+            timeout,
         )
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 from swarm_consensus import msg
@@ -16,7 +15,7 @@ from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.answers import Outcome
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
-from swarm_consensus.core.ros.same_fields import from_message, to_message
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.fleet.controls.listing import FleetListing
 from swarm_consensus.features.fleet.tasks.client.places import PlaceOrName, task_place
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
@@ -39,14 +38,8 @@ class ControlMethods(ClientMethods):
 
     def list(self, *, timeout: float = 2.0) -> PollingFuture[FleetListing]:
         """Read what each robot does, how far it has followed its order, and the expected times."""
-        return self._connection.ask(
-            ListFleet,
-            'list_fleet',
-            ListFleet.Request(),
-            convert=partial(from_message, FleetListing),
-            otherwise=lambda why: FleetListing(Status.UNKNOWN, why),
-            timeout=timeout,
-            retry=Resend.READ,
+        return self._connection.read(
+            ListFleet, 'list_fleet', ListFleet.Request(), FleetListing, timeout
         )
 
     def out_of_service(
@@ -191,15 +184,14 @@ class ControlMethods(ClientMethods):
         request = _Request(
             operation=operation, name=checked_text(name), request_id=request_id, **fields
         )
-        return self._connection.ask(
+        return self._connection.change(
             ControlFleet,
             'control_fleet',
             request,
-            measure=_measure,
-            convert=partial(from_message, ControlOutcome),
-            otherwise=lambda why: ControlOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
-            timeout=timeout,
+            ControlOutcome,
+            timeout,
             retry=Resend.SAME_ROBOT if request.here else Resend.ANY_ROBOT,
+            measure=_measure,
         )
 
 

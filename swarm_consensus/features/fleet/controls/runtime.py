@@ -12,6 +12,7 @@ from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.log.state.replicated import Applied
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import Feature, ticks_until
+from swarm_consensus.core.loop.values.answers import local_status
 from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.features.fleet.controls import messages
 from swarm_consensus.features.fleet.controls.activity import FleetActivities
@@ -184,12 +185,12 @@ class ControlFeature(Feature):
         core = self._core
         if reason := core.log_members.unavailable_reason:
             return FleetListing(Status.REFUSED, reason)
-        has_quorum = core.raft.has_quorum
+        status, reason = local_status(core.raft.has_quorum)
         parked = self._state.controls.parked
         registry = core.arguments.get('missions')
         return FleetListing(
-            status=Status.DECIDED if has_quorum else Status.NO_QUORUM,
-            reason='' if has_quorum else 'this robot has no quorum; it may be out of date',
+            status=status,
+            reason=reason,
             parked=parked is not None,
             parked_why=parked.why if parked else '',
             robots=self._summaries(now_ns),

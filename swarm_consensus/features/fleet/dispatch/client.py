@@ -116,15 +116,7 @@ class DispatchMethods(ClientMethods):
             count_max=count_max,
             linearizable=linearizable,
         )
-        return self._connection.ask(
-            ReadWork,
-            'read_work',
-            request,
-            convert=partial(from_message, WorkReading),
-            otherwise=lambda why: WorkReading(Status.UNKNOWN, why),
-            timeout=timeout,
-            retry=Resend.READ,
-        )
+        return self._connection.read(ReadWork, 'read_work', request, WorkReading, timeout)
 
 
 class AsyncioDispatchMethods(Twin):

@@ -14,7 +14,6 @@ from rclpy.clock import Clock, ClockType
 from swarm_consensus import msg
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
@@ -22,7 +21,6 @@ from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.answers import LocalAnswer, Outcome, content
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
-from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.fleet.routes import wire
 from swarm_consensus.features.fleet.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.fleet.routes.messages import (
@@ -68,14 +66,8 @@ class RouteMethods(ClientMethods):
 
     def list(self, *, timeout: float = 2.0) -> PollingFuture[RouteList]:
         """List the routes and closed areas. The status is REFUSED without right of way."""
-        return self._connection.ask(
-            ListRoutes,
-            'list_routes',
-            ListRoutes.Request(),
-            convert=lambda response: from_message(RouteList, response),
-            otherwise=lambda why: RouteList(Status.UNKNOWN, why),
-            timeout=timeout,
-            retry=Resend.READ,
+        return self._connection.read(
+            ListRoutes, 'list_routes', ListRoutes.Request(), RouteList, timeout
         )
 
     def close(
@@ -219,15 +211,7 @@ class RouteMethods(ClientMethods):
         self, kind: Any, name: str, request: Any, timeout: float, request_id: str
     ) -> PollingFuture[FloorOutcome]:
         request.request_id = self._connection.request_id(request_id)
-        return self._connection.ask(
-            kind,
-            name,
-            request,
-            convert=lambda response: from_message(FloorOutcome, response),
-            otherwise=lambda why: FloorOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
-            timeout=timeout,
-            retry=Resend.ANY_ROBOT,
-        )
+        return self._connection.change(kind, name, request, FloorOutcome, timeout)
 
 
 class AsyncioRouteMethods(Twin):

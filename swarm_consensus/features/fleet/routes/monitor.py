@@ -13,6 +13,7 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.findings import and_more, first_seen
+from swarm_consensus.core.loop.values.answers import local_status
 from swarm_consensus.features.fleet.routes.finding_kinds import (
     FLOOR_CONFLICT,
     FLOOR_TOO_NARROW,
@@ -71,15 +72,9 @@ class RouteMonitor:
 
     def listing(self, key: int, view: RouteView, inactive: str, now_ns: int) -> RouteListResponse:
         """Return all routes and closed areas; `inactive` is why right of way is not in force."""
+        status, reason = local_status(self._core.raft.has_quorum)
         if inactive:
-            status = Status.REFUSED
-            reason = inactive
-        elif not self._core.raft.has_quorum:
-            status = Status.NO_QUORUM
-            reason = 'this robot has no quorum; it may be out of date'
-        else:
-            status = Status.DECIDED
-            reason = ''
+            status, reason = Status.REFUSED, inactive
         return RouteListResponse(
             key=key,
             status=status,

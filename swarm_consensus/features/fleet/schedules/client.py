@@ -7,14 +7,12 @@ from dataclasses import dataclass
 import json
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.answers import LocalAnswer, Outcome, content
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
-from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.features.fleet.schedules.listing import ScheduleState
 from swarm_consensus.srv import ChangeSchedule, ListSchedules
 
@@ -43,14 +41,8 @@ class ScheduleMethods(ClientMethods):
 
     def list(self, *, timeout: float = 2.0) -> PollingFuture[ScheduleList]:
         """List the schedules with their next occurrences."""
-        return self._connection.ask(
-            ListSchedules,
-            'list_schedules',
-            ListSchedules.Request(),
-            convert=lambda response: from_message(ScheduleList, response),
-            otherwise=lambda why: ScheduleList(Status.UNKNOWN, why),
-            timeout=timeout,
-            retry=Resend.READ,
+        return self._connection.read(
+            ListSchedules, 'list_schedules', ListSchedules.Request(), ScheduleList, timeout
         )
 
     def create(
@@ -99,14 +91,8 @@ class ScheduleMethods(ClientMethods):
         request = ChangeSchedule.Request(name=checked_text(name), definition=definition)
         request.operation = getattr(request, operation)
         request.request_id = self._connection.request_id(request_id)
-        return self._connection.ask(
-            ChangeSchedule,
-            'change_schedule',
-            request,
-            convert=lambda response: from_message(ScheduleChange, response),
-            otherwise=lambda why: ScheduleChange(Status.UNKNOWN, f'{why}; it may yet be done'),
-            timeout=timeout,
-            retry=Resend.ANY_ROBOT,
+        return self._connection.change(
+            ChangeSchedule, 'change_schedule', request, ScheduleChange, timeout
         )
 
 

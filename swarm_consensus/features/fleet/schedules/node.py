@@ -10,6 +10,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.fleet.schedules import messages
@@ -49,9 +50,7 @@ class ScheduleServices(NodePart):
             operation = self._operation(request)
             timeout_ns = duration_ns(request.timeout)
         except ValueError as error:
-            response.status = int(Status.REFUSED)
-            response.reason = str(error)
-            return response
+            return refuse(response, str(error))
         answer = await self._requests.change(
             lambda key: messages.ScheduleRequest(key, operation, request.request_id, timeout_ns),
             partial(messages.ScheduleResponse, 0),

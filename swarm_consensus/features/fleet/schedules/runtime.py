@@ -8,12 +8,12 @@ from typing import NamedTuple
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MILLISECOND, MINUTE_S, MS_PER_S, SECOND
-from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.log.proposals import OperationKind
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import Feature, ticks_until
 from swarm_consensus.core.loop.interface.findings import first_seen
+from swarm_consensus.core.loop.values.answers import local_status
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.radio.guard import Receipt
 from swarm_consensus.features.fleet.missions.protocol.state import with_missions
@@ -202,15 +202,10 @@ class ScheduleFeature(Feature):
 
     def listing(self, key: int, now_ns: int) -> messages.ScheduleListResponse:
         """Return the schedules."""
-        status, reason = self._listing_status()
+        status, reason = local_status(self._core.raft.has_quorum)
         time_ms = self._clock.time_ms(now_ns // MILLISECOND)
         schedules = tuple(self._described(row, time_ms) for row in self._table.sorted_rows())
         return messages.ScheduleListResponse(key, status, reason, schedules)
-
-    def _listing_status(self) -> tuple[Status, str]:
-        if not self._core.raft.has_quorum:
-            return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
-        return Status.DECIDED, ''
 
     def _described(self, row: ScheduleRow, time_ms: int | None) -> ScheduleState:
         paused = row.phase is SchedulePhase.PAUSED

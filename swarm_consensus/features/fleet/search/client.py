@@ -166,14 +166,8 @@ class SearchMethods(ClientMethods):
     ) -> PollingFuture[SearchChange]:
         request.operation = operation
         request.request_id = self._connection.request_id(request_id)
-        return self._connection.ask(
-            ChangeSearch,
-            'change_search',
-            request,
-            convert=lambda response: from_message(SearchChange, response),
-            otherwise=lambda why: SearchChange(Status.UNKNOWN, f'{why}; it may yet be done'),
-            timeout=timeout,
-            retry=Resend.ANY_ROBOT,
+        return self._connection.change(
+            ChangeSearch, 'change_search', request, SearchChange, timeout
         )
 
 

@@ -9,12 +9,12 @@ from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.log.proposals import OperationKind
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import Feature, ticks_until
 from swarm_consensus.core.loop.interface.findings import and_more
+from swarm_consensus.core.loop.values.answers import local_status
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.core.radio.wire.errors import EncodeError
@@ -254,7 +254,7 @@ class SearchFeature(Feature):
     def listing(self, request: messages.SearchListRequest) -> messages.SearchListResponse:
         """Return the searches and questions."""
         table = self._table
-        status, reason = self._listing_status()
+        status, reason = local_status(self._core.raft.has_quorum)
         searches = [x for x in table.searches.values() if request.name in ('', x.name)]
         questions = [x for x in table.questions.values() if request.name in ('', x.name)]
         images = []
@@ -269,11 +269,6 @@ class SearchFeature(Feature):
             questions=tuple(map(_question_state, questions)),
             images=tuple(images),
         )
-
-    def _listing_status(self) -> tuple[Status, str]:
-        if not self._core.raft.has_quorum:
-            return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
-        return Status.DECIDED, ''
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the questions that wait for a person, and the searches that do not advance."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.fleet.site.locations import NO_SITE, Location, find_location
@@ -35,17 +36,14 @@ class SiteServices(NodePart):
         self, request: ListLocations.Request, response: ListLocations.Response
     ) -> ListLocations.Response:
         site = self._site
-        response.status = int(Status.REFUSED)
         if site is None:
-            response.reason = NO_SITE
-            return response
+            return refuse(response, NO_SITE)
         response.digest = site.digest
         known = tuple(self._locations)
         try:
             found = (find_location(known, request.name),) if request.name else known
         except ValueError as error:
-            response.reason = str(error)
-            return response
+            return refuse(response, str(error))
         response.status = int(Status.DECIDED)
         response.locations = [_location_message(location) for location in found]
         return response

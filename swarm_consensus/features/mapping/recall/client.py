@@ -184,15 +184,8 @@ class Memories(ClientMethods):
         return with_locations(self._connection, [place], send, RememberOutcome, timeout)
 
     def _store(self, request: Remember.Request, timeout: float) -> PollingFuture[RememberOutcome]:
-        return self._connection.ask(
-            Remember,
-            'remember',
-            request,
-            measure=_measure_memory,
-            convert=lambda response: RememberOutcome(Status(response.status), response.reason),
-            otherwise=lambda why: RememberOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),
-            timeout=timeout,
-            retry=Resend.ANY_ROBOT,
+        return self._connection.change(
+            Remember, 'remember', request, RememberOutcome, timeout, measure=_measure_memory
         )
 
     def recall(

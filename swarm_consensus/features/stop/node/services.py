@@ -15,8 +15,8 @@ from rclpy.utilities import get_rmw_implementation_identifier
 from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.calls import duration_ns
-from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node.local_channel import is_offered
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.processes.middleware import ROS_DEFAULT
@@ -241,9 +241,7 @@ class StopServices(NodePart):
         try:
             stops = tuple(parse_stop(name) for name in request.stops)
         except ValueError as error:
-            response.status = int(Status.REFUSED)
-            response.reason = str(error)
-            return response
+            return refuse(response, str(error))
         timeout_ns = duration_ns(request.timeout)
         owner = None if request.all else request.owner
         answer = await self._requests.change(

@@ -18,7 +18,7 @@ from rclpy.node import Node
 from rclpy.serialization import deserialize_message, serialize_message
 from rclpy.service import Service
 
-from swarm_consensus.core.ros.node.name_conflicts import refuse
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.qos import REQUESTS
 from swarm_consensus.features.admin.stations.endpoints import ActionPart, Endpoint
 from swarm_consensus.features.admin.stations.messages import CallEnded, CallStatus

@@ -23,6 +23,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.patches.parking import YieldingFuture
@@ -223,9 +224,7 @@ class MissionServices(NodePart):
             )
         )
         if found is None:
-            response.status = int(Status.REFUSED)
-            response.reason = INACTIVE
-            return response
+            return refuse(response, INACTIVE)
         status, response.reason = found.status_for(request.mission)
         response.status = int(status)
         convert.fill_list_response(response, found, first)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from itertools import pairwise
-from typing import TYPE_CHECKING, Annotated, NamedTuple
+from typing import TYPE_CHECKING, Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.geometry.types import PointMm
@@ -137,15 +137,6 @@ class RobotRoute:
         )
 
 
-class StepWait(NamedTuple):
-    """One item of the order: `robot` holds `step` only when `other` has finished `other_step`."""
-
-    robot: str
-    step: int
-    other: str
-    other_step: int
-
-
 @dataclass(frozen=True, eq=False)
 class RouteView:
     """
@@ -179,22 +170,6 @@ class RouteView:
         """Return the robots that may be anywhere since a restore or recovery, sorted."""
         return tuple(sorted(robot for robot, route in self.routes.items() if route.unconfirmed))
 
-    def all_waits(self) -> list[StepWait]:
-        """Return the whole order."""
-        if self.arrays is None:
-            return []
-        _, order = self.arrays
-        names = self._names_by_slot()
-        return [
-            StepWait(
-                names[waiting // STRIDE],
-                waiting % STRIDE,
-                names[awaited // STRIDE],
-                awaited % STRIDE,
-            )
-            for waiting, awaited in order.T.tolist()
-        ]
-
     def waiting_for(self, robot: str) -> tuple[str, ...]:
         """Return the robots that keep a route from holding its next step."""
         route = self.routes[robot]
@@ -202,7 +177,7 @@ class RouteView:
             return ()
         _, (waiting, awaited) = self.arrays
         keys = awaited[waiting == route.key_of(route.held + 1)].tolist()
-        names = self._names_by_slot()
+        names = {route.slot: name for name, route in self.routes.items()}
         return tuple(sorted(names[key // STRIDE] for key in keys))
 
     def is_awaited(self, robot: str) -> bool:
@@ -211,9 +186,6 @@ class RouteView:
             return False
         _, (_, awaited) = self.arrays
         return bool((awaited // STRIDE == self.routes[robot].slot).any())
-
-    def _names_by_slot(self) -> dict[int, str]:
-        return {route.slot: name for name, route in self.routes.items()}
 
 
 @value

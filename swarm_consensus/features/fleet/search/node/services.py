@@ -10,6 +10,7 @@ from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
 from swarm_consensus.core.ros.qos import reliable_qos
@@ -65,9 +66,7 @@ class SearchServices(NodePart):
             operation = _operation(request)
             timeout_ns = duration_ns(request.timeout)
         except ValueError as error:
-            response.status = int(Status.REFUSED)
-            response.reason = str(error)
-            return response
+            return refuse(response, str(error))
         answer = await self._requests.change(
             lambda key: messages.SearchChangeRequest(
                 key, operation, request.request_id, timeout_ns

@@ -16,6 +16,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node.audit import audit_change
 from swarm_consensus.core.ros.node.departure import DepartureDeadline
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
@@ -192,9 +193,7 @@ class TaskServices(NodePart):
             )
         )
         if answer is None:
-            response.status = int(Status.REFUSED)
-            response.reason = INACTIVE
-            return response
+            return refuse(response, INACTIVE)
         response.status = int(Status.DECIDED)
         response.index = answer.applied_index
         response.tasks = [task_convert.state_to_message(each) for each in answer.records]
@@ -215,9 +214,7 @@ class TaskServices(NodePart):
             )
         )
         if answer is None:
-            response.status = int(Status.REFUSED)
-            response.reason = INACTIVE
-            return response
+            return refuse(response, INACTIVE)
         response.status = int(Status.DECIDED)
         response.index = answer.applied_index
         response.more = answer.more

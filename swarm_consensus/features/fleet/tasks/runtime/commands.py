@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.proposals import OperationKind
@@ -51,21 +52,9 @@ TASKS = OperationKind(
     reasons=REASONS,
 )
 
-TASKS_WITH_DATA = OperationKind(
-    command=_command(TaskWithDataCommand),
-    response=TaskResponse,
-    outcome=TaskResult,
-    done=TaskResultStatus.DONE,
-    reasons=REASONS_WITH_DATA,
-)
+TASKS_WITH_DATA = replace(TASKS, command=_command(TaskWithDataCommand), reasons=REASONS_WITH_DATA)
 
-TASKS_AT_OBJECTS = OperationKind(
-    command=_command(ObjectTaskCommand),
-    response=TaskResponse,
-    outcome=TaskResult,
-    done=TaskResultStatus.DONE,
-    reasons=REASONS_WITH_DATA,
-)
+TASKS_AT_OBJECTS = replace(TASKS_WITH_DATA, command=_command(ObjectTaskCommand))
 
 TASKS_WITH_PLACES = OperationKind(
     command=_command(ItineraryCommand),

@@ -8,8 +8,9 @@ import pytest
 
 from swarm_consensus import srv
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.convert import refuse
 from swarm_consensus.core.ros.node import name_conflicts
-from swarm_consensus.core.ros.node.name_conflicts import NameConflicts, refuse
+from swarm_consensus.core.ros.node.name_conflicts import NameConflicts
 from swarm_consensus.msg import SwarmStatus
 
 SERVICES = sorted(name for name in dir(srv) if name[0].isupper() and '_' not in name)

@@ -13,6 +13,7 @@ from itertools import combinations, pairwise, product
 import math
 
 import pytest
+from swarm_testing.route_world import all_waits
 
 from swarm_consensus.features.fleet.routes.protocol import holding
 from swarm_consensus.features.fleet.routes.protocol import operations as ops
@@ -61,7 +62,7 @@ class Search:
         view, outcome = execute(view, operation, 0)
         self.statuses.add(outcome.status)
         rows = [(r.points, r.reached, r.held, r.lost, r.conflicts) for r in view.routes.values()]
-        key = *view.routes, *rows, frozenset(view.all_waits())
+        key = *view.routes, *rows, frozenset(all_waits(view))
         return self.views.setdefault(key, view), outcome.status == ops.RouteStatus.DONE
 
     def proposals(self, view, name, path, start, keep):

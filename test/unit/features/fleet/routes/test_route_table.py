@@ -7,6 +7,7 @@ import sys
 
 import numpy as np
 import pytest
+from swarm_testing.route_world import all_waits
 
 from swarm_consensus.core.base.geometry.segments import close_pairs
 from swarm_consensus.core.base.images import ImageError
@@ -85,7 +86,7 @@ def test_a_route_goes_ahead_of_planned_steps_but_not_of_held_ones(horizon, waiti
     table.claim('a', (0, 0), horizon)
     table.go('a', (0, 0), (6, 0), delay=9000)
     table.go('b', (3, -3), (3, 3))
-    assert [each[0] for each in table.view.all_waits()] == [waiting]
+    assert [each[0] for each in all_waits(table.view)] == [waiting]
 
 
 @pytest.mark.parametrize(('delay', 'waiting'), [(0, 'a'), (9000, 'b')])
@@ -94,7 +95,7 @@ def test_simultaneous_proposals_are_merged_by_their_times(delay, waiting):
     second = table.plan('b', (3, -3), (3, 3), delay=delay)
     table.go('a', (0, 0), (6, 0), delay=4000)
     assert table.do(second) == Status.DONE
-    assert [each[0] for each in table.view.all_waits()] == [waiting]
+    assert [each[0] for each in all_waits(table.view)] == [waiting]
 
 
 def test_robots_pass_each_other_at_a_bay():
