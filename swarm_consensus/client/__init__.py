@@ -31,6 +31,8 @@ from swarm_consensus.core.loop.values.client_errors import (
 )
 from swarm_consensus.core.loop.values.events import RobotStatus
 from swarm_consensus.core.ros.patches.participant import destroy_last_node
+
+# The rest of this file is generated from the manifests by tools/generate_client.py.
 from swarm_consensus.features.admin.findings.client import FindingOutcome
 from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
@@ -39,8 +41,6 @@ from swarm_consensus.features.event_log.client.values import (
     RecordsGoneError,
     StreamList,
 )
-
-# The rest of this file is generated from the manifests by tools/generate_client.py.
 from swarm_consensus.features.fleet.controls.client import ControlOutcome
 from swarm_consensus.features.fleet.controls.listing import (
     AwaitedSignals,
