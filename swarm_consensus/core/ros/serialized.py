@@ -119,8 +119,7 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
         return BeliefUnreadable()
     reader = CdrReader(data, order)
     try:
-        (seconds,) = reader.numbers('i', 4)
-        (nanoseconds,) = reader.numbers('I', 4)
+        stamp_ns = reader.stamp_ns()
         reader.text()  # frame
         reader.text()  # robot
         subject = reader.text()
@@ -139,7 +138,7 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
         # If a sender gives both labels and their hash, the labels take precedence.
         labels_hash=labels_hash(labels) if labels else int(told_hash),
         log_likelihood=log_likelihood,
-        age_ns=max(0, now_ns - int(seconds) * 1_000_000_000 - int(nanoseconds)),
+        age_ns=max(0, now_ns - stamp_ns),
     )
 
 

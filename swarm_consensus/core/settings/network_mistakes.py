@@ -20,14 +20,14 @@ def network_mistakes(network: NetworkSettings) -> Iterator[str]:
     takes_port = network.middleware == 'rmw_cyclonedds_cpp' and network.link != 'zenoh'
     for peer in network.static_peers:
         host = re.sub(r':\d+$', '', peer) if takes_port else peer
-        if not (_is_address(peer) or _is_address(host) or _is_name(host, _HOST)):
+        if not (is_address(peer) or is_address(host) or _is_name(host, _HOST)):
             yield (
                 f'network.static_peers: "{peer}" is invalid; write a host name or an IP address, '
                 'without user, port or netmask'
             )
     for key in ('interface', 'graph_interface'):
         interface = getattr(network, key)
-        if interface and not (_is_address(interface) or _is_name(interface, _INTERFACE)):
+        if interface and not (is_address(interface) or _is_name(interface, _INTERFACE)):
             yield (
                 f'network.{key}: "{interface}" is invalid; write the name or the IPv4 address of '
                 'one interface'
@@ -38,7 +38,8 @@ def _is_name(text: str, pattern: re.Pattern[str]) -> bool:
     return bool(pattern.fullmatch(text)) and not _ONLY_NUMBERS.fullmatch(text)
 
 
-def _is_address(text: str) -> bool:
+def is_address(text: str) -> bool:
+    """Return whether a text is an IPv4 or IPv6 address."""
     try:
         ipaddress.ip_address(text)
     except ValueError:

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from functools import cache
-import ipaddress
 import re
 import socket
 import threading
 import time
+
+from swarm_consensus.core.settings.network_mistakes import is_address
 
 # Minimum time between two lookups of a name.
 REFRESH_S = 3.0
@@ -35,11 +36,7 @@ def is_this_host(host: str) -> bool:
 
 def is_host_name(peer: str) -> bool:
     """Return whether a peer is a host name, and not an address or invalid text."""
-    try:
-        ipaddress.ip_address(peer)
-    except ValueError:
-        return bool(_NAME.fullmatch(peer))
-    return False
+    return not is_address(peer) and bool(_NAME.fullmatch(peer))
 
 
 def look_up(name: str) -> tuple[str, ...]:

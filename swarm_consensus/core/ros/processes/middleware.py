@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-import ipaddress
 import os
 from pathlib import Path
 import re
 
 from swarm_consensus.core.ros.processes import cyclone
 from swarm_consensus.core.ros.processes.host_names import is_this_host
+from swarm_consensus.core.settings.network_mistakes import is_address
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
@@ -324,7 +324,7 @@ def _cyclone_variables(network: NetworkSettings, robots: int) -> dict[str, str]:
     general = ''
     and_loopback = bool(network.interface) and not _is_loopback(network.interface)
     if network.interface:
-        key = 'address' if _is_address(network.interface) else 'name'
+        key = 'address' if is_address(network.interface) else 'name'
         # A robot must also start before its Wi-Fi is up.
         optional = ' presence_required="false"' if and_loopback else ''
         interface = f'<NetworkInterface {key}="{_escape(network.interface)}"{optional}/>'
@@ -353,14 +353,6 @@ def _escape(text: str) -> str:
 
 def _is_loopback(interface: str) -> bool:
     return interface in ('lo', _LOOPBACK)
-
-
-def _is_address(interface: str) -> bool:
-    try:
-        ipaddress.ip_address(interface)
-    except ValueError:
-        return False
-    return True
 
 
 def _discovery_xml(network: NetworkSettings, robots: int) -> str:
@@ -424,7 +416,7 @@ def _transports_xml(network: NetworkSettings) -> tuple[str, str]:
     if interface:
         # Fast DDS accepts an interface list only for transports defined in a profile. Robots on one
         # machine still find each other, since the interface's own address loops back.
-        key = 'address' if _is_address(interface) else 'interface'
+        key = 'address' if is_address(interface) else 'interface'
         allowed = f'<{key}>{_escape(interface)}</{key}>'
         if network.graph_interface:
             allowed += f'<address>{_LOOPBACK}</address>'
