@@ -136,9 +136,7 @@ class Clients:
         self._must = True
         for robot in self._world.robots:
             self._write(-1, robot, 'end')
-            event = self.history.begin(
-                f'last read@{robot}', 'end', RegisterCallKind.READ, '', ANY_REVISION
-            )
+            event = self._begin_read(f'last read@{robot}', 'end')
             self._ask_read(_Operation(-1, robot, 'end', event, True, '', 1))
             if self._plan.agreed:
                 # Use one subject per robot, since one of two concurrent proposals would be refused.
@@ -188,17 +186,18 @@ class Clients:
         linearizable = kind < 0.8
         event = None
         if kind < 0.7:
-            name = f'read{next(self._names)}@{robot}'
-            event = self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
+            event = self._begin_read(f'read{next(self._names)}@{robot}', subject)
         elif kind > 0.9 or linearizable:
             # Read the log rather than one subject.
             subject = ''
         self._ask_read(_Operation(client, robot, subject, event, linearizable, '', 1))
 
     def _read_agreed(self, client: int, robot: str, subject: str) -> None:
-        name = f'read{next(self._names)}@{robot}'
-        event = self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
+        event = self._begin_read(f'read{next(self._names)}@{robot}', subject)
         self._ask_read(_Operation(client, robot, subject, event, True, '', 1))
+
+    def _begin_read(self, name: str, subject: str) -> HistoryEvent:
+        return self.history.begin(name, subject, RegisterCallKind.READ, '', ANY_REVISION)
 
     def _is_agreed(self, subject: str) -> bool:
         return bool(self._plan.agreed) and subject.startswith(self._plan.agreed[0])
@@ -229,13 +228,7 @@ class Clients:
         """Put or read a key."""
         random, subject = self._random, KEY + name
         if random.random() < self._plan.reads:
-            event = self.history.begin(
-                f'range{next(self._names)}@{robot}',
-                subject,
-                RegisterCallKind.READ,
-                '',
-                ANY_REVISION,
-            )
+            event = self._begin_read(f'range{next(self._names)}@{robot}', subject)
             self._ask_range(_Operation(client, robot, subject, event, True, '', 1))
             return
         choice = f'p{next(self._names)}'

@@ -11,10 +11,10 @@ from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.units import HOUR_S, MS_PER_S, SECOND
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.features.fleet.site.settings import MARGIN_M
 from swarm_consensus.features.fleet.site.site import Site
 from swarm_consensus.features.fleet.site.summary import MORE_PARKING
+from swarm_consensus.features.fleet.tasks.client.places import place_at
 from swarm_consensus.features.fleet.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
@@ -95,22 +95,12 @@ def _start_poses(
 
 
 def _transport_places(site: Site) -> list[TaskPlace]:
-    places = [_place_of(each) for each in site.locations if not (each.charger or each.parking)]
+    places = [place_at(each) for each in site.locations if not (each.charger or each.parking)]
     if len(places) < 2:
         places = [TaskPlace(*each) for each in site.parking.best(2)]
     if len(places) < 2:
         raise ValueError('transports need two locations or parking spots: add site.locations')
     return places
-
-
-def _place_of(location: Location) -> TaskPlace:
-    return TaskPlace(
-        location.x,
-        location.y,
-        location=location.name,
-        has_heading=location.heading is not None,
-        heading=location.heading or 0.0,
-    )
 
 
 @dataclass

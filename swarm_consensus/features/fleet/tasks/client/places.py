@@ -26,6 +26,17 @@ def is_object_id(name: str) -> bool:
     return bool(_OBJECT_ID.fullmatch(name))
 
 
+def place_at(location: Location) -> TaskPlace:
+    """Return the place of a named location."""
+    return TaskPlace(
+        location.x,
+        location.y,
+        location=location.name,
+        has_heading=location.heading is not None,
+        heading=location.heading or 0.0,
+    )
+
+
 def task_place(place: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:
     """
     Return the place for a name or for coordinates.
@@ -33,14 +44,7 @@ def task_place(place: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:
     :raises ValueError: the name is unknown, or the number of coordinates is wrong.
     """
     if isinstance(place, str):
-        at = find_location(locations, place)
-        return TaskPlace(
-            at.x,
-            at.y,
-            location=at.name,
-            has_heading=at.heading is not None,
-            heading=at.heading or 0.0,
-        )
+        return place_at(find_location(locations, place))
     if len(place) not in (2, 3):
         raise ValueError(f'the place is {place!r}; give a location, or x and y in m')
     x_m, y_m, *rest = map(float, place)
