@@ -18,6 +18,7 @@ from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.adversary import report as agreed_report
 from swarm_consensus.simulation.cameras import report as cameras_report
 from swarm_consensus.simulation.cameras import run as cameras_run
+from swarm_consensus.simulation.failures import failure_text
 from swarm_consensus.simulation.lost_disks import report as disks_report
 from swarm_consensus.simulation.lost_disks import run as disks_run
 from swarm_consensus.simulation.soak import (
@@ -43,8 +44,8 @@ class _Kind:
     run_seed: Callable[..., tuple[Any, Exception | None, Any]]
     outcome_of: Callable[..., SeedOutcome]
     description: Callable[[Any], str]
-    failure_text: Callable[..., str]
     command: Callable[..., str]
+    failure_heading: Callable[..., str] = lambda seed, **options: ''
 
     def having(self, **options: bool) -> _Kind:
         """Return the same simulation with options that all its functions of a seed take."""
@@ -52,35 +53,21 @@ class _Kind:
             partial(self.run_seed, **options),
             partial(self.outcome_of, **options),
             self.description,
-            partial(self.failure_text, **options),
             partial(self.command, **options),
+            partial(self.failure_heading, **options),
         )
 
 
-_STORM = _Kind(
-    run_seed, outcome_of, storm_report.description, storm_report.failure_text, storm_report.command
-)
-_AGREED = _Kind(
-    arena.run_seed,
-    agreed_outcome_of,
-    agreed_report.description,
-    agreed_report.failure_text,
-    agreed_report.command,
-)
+_STORM = _Kind(run_seed, outcome_of, storm_report.description, storm_report.command)
+_AGREED = _Kind(arena.run_seed, agreed_outcome_of, agreed_report.description, agreed_report.command)
 _CAMERAS = _Kind(
     cameras_run.run_seed,
     cameras_outcome_of,
     cameras_report.description,
-    cameras_report.failure_text,
     cameras_report.command,
+    cameras_report.failure_heading,
 )
-_DISKS = _Kind(
-    disks_run.run_seed,
-    disks_outcome_of,
-    disks_report.description,
-    disks_report.failure_text,
-    disks_report.command,
-)
+_DISKS = _Kind(disks_run.run_seed, disks_outcome_of, disks_report.description, disks_report.command)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -146,7 +133,8 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.trace:
         print(f'{type(error).__name__}: {error}', file=sys.stderr)
     else:
-        print(kind.failure_text(arguments.seed, error), file=sys.stderr)
+        failure = failure_text(arguments.seed, error, kind.run_seed, kind.command(arguments.seed))
+        print(kind.failure_heading(arguments.seed) + failure, file=sys.stderr)
     return 1
 
 

@@ -20,9 +20,7 @@ class Lines(Protocol):
 RunSeed = Callable[[int, int], tuple[Any, Exception | None, Lines]]
 
 
-def failure_text(
-    seed: int, error: Exception, run_seed: RunSeed, command: str, lines_max: int = LINES_MAX
-) -> str:
+def failure_text(seed: int, error: Exception, run_seed: RunSeed, command: str) -> str:
     """
     Return the failure report for a seed.
 
@@ -30,7 +28,7 @@ def failure_text(
 
     :param command: command that replays the seed.
     """
-    _, again, trace = run_seed(seed, lines_max)
+    _, again, trace = run_seed(seed, LINES_MAX)
     lines = [f'seed {seed}: the last events', *trace.lines]
     if repr(again) != repr(error):
         lines.append(f'and the second run ended differently: {again!r}')

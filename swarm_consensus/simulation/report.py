@@ -1,11 +1,8 @@
-"""Text reports of a run: a summary, or the failure with its trace and replay command."""
+"""Text reports of a run: a summary, and the command that replays it."""
 
 from __future__ import annotations
 
-from functools import partial
-
-from swarm_consensus.simulation import failures
-from swarm_consensus.simulation.storm import StormReport, run_seed
+from swarm_consensus.simulation.storm import StormReport
 
 BEYOND_HELP = 'too many voters lost their logs, so no leader can be elected\n'
 
@@ -31,8 +28,3 @@ def _shared(report: StormReport) -> str:
     if not report.shared:
         return ''
     return f'shared state: {report.shared} changes, settled to level {report.settled}\n'
-
-
-def failure_text(seed: int, error: Exception, wifi: bool = False) -> str:
-    """Return the failure report for a seed."""
-    return failures.failure_text(seed, error, partial(run_seed, wifi=wifi), command(seed, wifi))

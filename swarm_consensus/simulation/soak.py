@@ -84,7 +84,7 @@ def _outcome_of_run(seed: int, kind: Callable[[int], CameraRun | DiskRun]) -> Se
 
 @contextmanager
 def soak(
-    first: int, count: int, jobs: int, run: Callable[[int], SeedOutcome] = outcome_of
+    first: int, count: int, jobs: int, run: Callable[[int], SeedOutcome]
 ) -> Iterator[Iterator[SeedOutcome]]:
     """
     Run the seeds `first` to `first + count - 1`.

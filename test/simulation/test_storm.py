@@ -16,7 +16,8 @@ import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.simulation.report import failure_text
+from swarm_consensus.simulation.failures import failure_text
+from swarm_consensus.simulation.report import command
 from swarm_consensus.simulation.storm import StormReport, run_seed
 
 SEEDS = 60
@@ -27,7 +28,7 @@ def weathered(seed: int) -> StormReport | None:
     """Run a seed and cache the report; fail the test if the run fails."""
     report, error, _ = run_seed(seed)
     if error is not None:
-        pytest.fail(failure_text(seed, error), pytrace=False)
+        pytest.fail(failure_text(seed, error, run_seed, command(seed)), pytrace=False)
     return report
 
 

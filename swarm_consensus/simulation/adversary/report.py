@@ -1,11 +1,8 @@
-"""Text reports of a run: a summary, or the failure and how to replay it."""
+"""Text reports of a run: a summary, and the command that replays it."""
 
 from __future__ import annotations
 
-from functools import partial
-
-from swarm_consensus.simulation import failures
-from swarm_consensus.simulation.adversary.arena import AdversaryReport, run_seed
+from swarm_consensus.simulation.adversary.arena import AdversaryReport
 
 
 def command(seed: int, wifi: bool = False) -> str:
@@ -28,8 +25,3 @@ def description(report: AdversaryReport) -> str:
         f'{report.accused} contradictions seen\n'
         f'trace: {report.digest}'
     )
-
-
-def failure_text(seed: int, error: Exception, wifi: bool = False) -> str:
-    """Return the failure report for a seed."""
-    return failures.failure_text(seed, error, partial(run_seed, wifi=wifi), command(seed, wifi))

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from functools import partial
-
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.simulation import failures
 from swarm_consensus.simulation.cameras.plan import CameraPlan
-from swarm_consensus.simulation.cameras.run import CameraReport, plan_of, run_seed
+from swarm_consensus.simulation.cameras.run import CameraReport, plan_of
 
 
 def command(seed: int, smallest: bool = False) -> str:
@@ -25,11 +22,9 @@ def description(report: CameraReport) -> str:
     )
 
 
-def failure_text(seed: int, error: Exception, smallest: bool = False) -> str:
-    """Return the failure report for a seed."""
-    run = partial(run_seed, smallest=smallest)
-    failure = failures.failure_text(seed, error, run, command(seed, smallest))
-    return f'seed {seed}: {_settings(plan_of(seed, smallest))}\n{failure}'
+def failure_heading(seed: int, smallest: bool = False) -> str:
+    """Return the line of settings that precedes the failure report of a seed."""
+    return f'seed {seed}: {_settings(plan_of(seed, smallest))}\n'
 
 
 def _settings(plan: CameraPlan) -> str:

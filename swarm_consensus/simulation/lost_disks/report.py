@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.simulation import failures
-from swarm_consensus.simulation.lost_disks.run import DiskReport, run_seed
+from swarm_consensus.simulation.lost_disks.run import DiskReport
 
 
 def command(seed: int) -> str:
@@ -15,8 +14,3 @@ def description(report: DiskReport) -> str:
     """Return a summary of a successful run."""
     totals = ', '.join(f'{count} {name}' for name, count in sorted(report.totals.items()))
     return f'seed {report.seed}: held. {totals}\ntrace: {report.digest}'
-
-
-def failure_text(seed: int, error: Exception) -> str:
-    """Return the failure report for a seed."""
-    return failures.failure_text(seed, error, run_seed, command(seed))

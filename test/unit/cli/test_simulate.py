@@ -137,9 +137,7 @@ def test_simulate_reports_a_killed_worker_process(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     storm = simulate._STORM
-    ends_its_process = simulate._Kind(
-        storm.run_seed, os._exit, storm.description, storm.failure_text, storm.command
-    )
+    ends_its_process = simulate._Kind(storm.run_seed, os._exit, storm.description, storm.command)
     monkeypatch.setattr(simulate, '_STORM', ends_its_process)
     assert main(['simulate', '--seeds', '20', '--jobs', '1']) == 1
     said = capsys.readouterr()

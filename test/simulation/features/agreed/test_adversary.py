@@ -31,9 +31,10 @@ from swarm_consensus.simulation.adversary.arena import (
 from swarm_consensus.simulation.adversary.liars import LIARS
 from swarm_consensus.simulation.adversary.plan import draw
 from swarm_consensus.simulation.adversary.radio import RADIO
-from swarm_consensus.simulation.adversary.report import failure_text
+from swarm_consensus.simulation.adversary.report import command
 from swarm_consensus.simulation.adversary.styles import STYLES
 from swarm_consensus.simulation.checks.facts import InvariantBroken
+from swarm_consensus.simulation.failures import failure_text
 
 # Enough seeds to draw every size, strategy and style.
 SEEDS = 400
@@ -52,7 +53,7 @@ def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
 def test_agreement_invariants_hold_against_an_adversary(seed: int) -> None:
     _, error = fought(seed)
     if error is not None:
-        pytest.fail(failure_text(seed, error), pytrace=False)
+        pytest.fail(failure_text(seed, error, run_seed, command(seed)), pytrace=False)
 
 
 def test_seeds_cover_every_size_strategy_and_style() -> None:
