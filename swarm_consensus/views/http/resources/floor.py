@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
+from msgspec import Meta
+
 from swarm_consensus.features.fleet.charging.finding_kinds import CHARGER_HELD
 from swarm_consensus.features.fleet.charging.protocol.board import HOLDERS
 from swarm_consensus.features.fleet.dispatch.documents import (
@@ -21,7 +23,8 @@ class AreaInput(ReasonInput, kw_only=True):
     """A rectangle."""
 
     corners: Annotated[
-        tuple[Coordinate, Coordinate, Coordinate, Coordinate],
+        list[Coordinate],
+        Meta(min_length=4, max_length=4),
         about('x, y, x, y of two opposite corners, in m.'),
     ]
 
@@ -35,7 +38,8 @@ class ClearanceInput(InputDocument):
 @operation('POST', '/areas/{name}', 'close_area', takes_key=True)
 async def close_area(call: ApiCall, name: WorkName, body: AreaInput) -> AppliedChange:
     """Close an area to new routes. Robots may still drive on floor that they hold."""
-    return await call.apply(lambda client: client.routes.close, name, body.corners, why=body.reason)
+    corners = tuple(body.corners)
+    return await call.apply(lambda client: client.routes.close, name, corners, why=body.reason)
 
 
 @operation('DELETE', '/areas/{name}', 'close_area', takes_key=True)

@@ -34,7 +34,7 @@ class ApprovalDocument(Struct):
     index: int
     asker: str
     tool: str
-    arguments: Annotated[tuple[tuple[str, str], ...], about('Each name with its value as JSON.')]
+    arguments: Annotated[list[list[str]], about('Pairs of a name and its value as JSON.')]
 
 
 class ApprovalPage(Struct):
