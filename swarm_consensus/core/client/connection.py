@@ -17,8 +17,6 @@ import uuid
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.client import Client
 from rclpy.node import Node
-from rclpy.publisher import Publisher
-from rclpy.qos import QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.base.requester import REQUESTER, as_requester, checked_requester
 from swarm_consensus.core.client.attempts import Resend
@@ -37,7 +35,6 @@ from swarm_consensus.core.client.watches import Perishable, Watch, WatchIterator
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.client_errors import RobotNotFoundError
 from swarm_consensus.core.manifest import requester_services
-from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.patches.action_client import ActionClient
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.core.ros.qos import REQUESTS
@@ -93,7 +90,6 @@ class RobotConnection:
         self._clients: dict[str, list[Client]] = {}
         # Each action client has five endpoints.
         self._actions: dict[str, list[ActionClient]] = {}
-        self._publishers: dict[str, Publisher] = {}
         self._watches: set[Watch] = set()
         # Seed once: a system call per request would release the GIL to other threads.
         self._request_ids = itertools.count(uuid.uuid4().int)
@@ -334,12 +330,14 @@ class RobotConnection:
             robots.
         :raises ClientClosedError: the client was closed.
         """
-        self._publisher_for(name, message, depth=1).publish(message)
+        self.check_open()
+        self.topics.publisher_for(name, message, depth=1).publish(message)
         return self._completed_future(None)
 
     def deliver(self, name: str, message: Any, depth: int, hint: str) -> PollingFuture[None]:
         """Publish as soon as the topic has a subscriber; `hint` says why it may have none."""
-        publisher = self._publisher_for(name, message, depth)
+        self.check_open()
+        publisher = self.topics.publisher_for(name, message, depth)
         return self._calls.start(
             DiscoveryCall(
                 lambda: publisher.get_subscription_count() > 0,
@@ -348,22 +346,6 @@ class RobotConnection:
                 lambda: RobotNotFoundError(f'{publisher.topic_name} has no subscriber: {hint}'),
             )
         )
-
-    def _publisher_for(self, name: str, message: Any, depth: int) -> Publisher:
-        self.check_open()
-        if self.robots.can_fail_over:
-            names = ', '.join(self.robots.namespaces)
-            raise ValueError(
-                f'this call needs a single robot, but the client is connected to {names}: create '
-                'a client for that robot'
-            )
-        fit(message)
-        if name not in self._publishers:
-            qos = QoSProfile(depth=depth, reliability=ReliabilityPolicy.RELIABLE)
-            self._publishers[name] = self.node.create_publisher(
-                type(message), self._prefix + name, qos
-            )
-        return self._publishers[name]
 
     def _completed_future(self, result: T) -> PollingFuture[T]:
         future: PollingFuture[T] = PollingFuture(self.node)
@@ -464,30 +446,6 @@ class RobotConnection:
         self._watches.add(stream)
         return stream
 
-    def skip_unknown(self, convert: Callable[[Any], T], what: str) -> Callable[[Any], T | None]:
-        """
-        Wrap `convert` so that unknown messages are skipped with a warning.
-
-        :param convert: raises ValueError for values that only newer versions know.
-        :param what: description of the message, used in the warning.
-        """
-        warned = False
-
-        def converted(message: Any) -> T | None:
-            nonlocal warned
-            try:
-                return convert(message)
-            except ValueError as error:
-                if not warned:
-                    warned = True
-                    self.node.get_logger().warning(
-                        f'{what} of {self.namespace} is skipped: {error}; does that robot run a '
-                        'newer version?'
-                    )
-                return None
-
-        return converted
-
     # -- shutdown ----------------------------------------------------------------------------------
 
     def check_open(self) -> None:
@@ -504,15 +462,13 @@ class RobotConnection:
             watch.close()
         self._calls.close()
         self.channels.close()
-        self.topics.refusals.close()
+        self.topics.close()
         while self._clients:
             for client in self._clients.popitem()[1]:
                 self.node.destroy_client(client)
         while self._actions:
             for action in self._actions.popitem()[1]:
                 action.destroy()
-        while self._publishers:
-            self.node.destroy_publisher(self._publishers.popitem()[1])
 
     # -- diagnosing missing responses --------------------------------------------------------------
 

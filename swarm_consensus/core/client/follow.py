@@ -161,7 +161,7 @@ def follow_states(
     def begin(push: Callable[[T], None], group: CallbackGroup) -> Watch:
         nonlocal reading
         follower: StateFollower[T] = StateFollower(push, **rules)
-        known = connection.skip_unknown(convert, f'a message on {topic}')
+        known = connection.topics.skip_unknown(convert, f'a message on {topic}')
 
         def receive(message: Any) -> None:
             state = known(message)

@@ -1,4 +1,4 @@
-"""Subscriptions to the current robot's topics, which follow a failover."""
+"""A client's publishers, and its subscriptions to a robot's topics, which follow a failover."""
 
 from __future__ import annotations
 
@@ -7,18 +7,22 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial, wraps
 import threading
-from typing import Any
+from typing import Any, TypeVar
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
+from rclpy.publisher import Publisher
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.client.failover import RobotFailover
 from swarm_consensus.core.client.refusals import TopicRefusals
+from swarm_consensus.core.ros.message_fields import fit
 from swarm_consensus.core.ros.qos import NO_EVENTS
 from swarm_consensus.msg import SwarmStatus
+
+T = TypeVar('T')
 
 FAILOVER_CHECK_PERIOD_S = 0.25
 _failed: ContextVar[Callable[[Exception], object] | None] = ContextVar('failed', default=None)
@@ -53,7 +57,7 @@ def guarded(callback: Callable[..., object]) -> Callable[..., object]:
 
 class RobotTopics:
     """
-    Subscribes to topics of robots.
+    Subscribes to topics of robots, and publishes on them.
 
     :param prefixes: topic name prefixes, one per robot.
     :param group: the client's own callback group.
@@ -66,6 +70,7 @@ class RobotTopics:
         self._node = node
         self._robots = robots
         self._prefixes = prefixes
+        self._publishers: dict[str, Publisher] = {}
 
     def subscribe(
         self,
@@ -179,3 +184,50 @@ class RobotTopics:
             callback_group=group,
             event_callbacks=NO_EVENTS,
         )
+
+    def skip_unknown(self, convert: Callable[[Any], T], what: str) -> Callable[[Any], T | None]:
+        """
+        Wrap `convert` so that unknown messages are skipped with a warning.
+
+        :param convert: raises ValueError for values that only newer versions know.
+        :param what: description of the message, used in the warning.
+        """
+        warned = False
+
+        def converted(message: Any) -> T | None:
+            nonlocal warned
+            try:
+                return convert(message)
+            except ValueError as error:
+                if not warned:
+                    warned = True
+                    robot = self._robots.namespaces[self._robots.current]
+                    self._node.get_logger().warning(
+                        f'{what} of {robot} is skipped: {error}; does that robot run a newer '
+                        'version?'
+                    )
+                return None
+
+        return converted
+
+    def publisher_for(self, name: str, message: Any, depth: int) -> Publisher:
+        """Return the publisher of a message; raise ValueError if it cannot be published."""
+        if self._robots.can_fail_over:
+            names = ', '.join(self._robots.namespaces)
+            raise ValueError(
+                f'this call needs a single robot, but the client is connected to {names}: create '
+                'a client for that robot'
+            )
+        fit(message)
+        if name not in self._publishers:
+            qos = QoSProfile(depth=depth, reliability=ReliabilityPolicy.RELIABLE)
+            self._publishers[name] = self._node.create_publisher(
+                type(message), self._prefixes[0] + name, qos
+            )
+        return self._publishers[name]
+
+    def close(self) -> None:
+        """Destroy the publishers, and stop watching for refusals."""
+        self.refusals.close()
+        while self._publishers:
+            self._node.destroy_publisher(self._publishers.popitem()[1])

@@ -87,7 +87,7 @@ class _DecisionWatch:
         self._start = start
         self._answered_only = answered_only
         self._answers = WatchedAnswers(start, selector.is_after_start)
-        self._known = connection.skip_unknown(decision_from, 'a decision')
+        self._known = connection.topics.skip_unknown(decision_from, 'a decision')
         self._diagnose_at_s = time.monotonic() + DIAGNOSE_AFTER_S
         self._backlog = Backlog(time.monotonic_ns())
         self._measured_source: AnswerSource | None = None

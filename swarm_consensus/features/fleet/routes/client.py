@@ -184,7 +184,7 @@ class RouteMethods(ClientMethods):
     def _watch_paths(self, push: Callable[[HeldPath], None], group: CallbackGroup) -> Watch:
         connection = self._connection
         node = connection.node
-        convert = connection.skip_unknown(wire.path_of, 'a held path')
+        convert = connection.topics.skip_unknown(wire.path_of, 'a held path')
 
         def on_path(message: msg.HeldPath) -> None:
             if (held := convert(message)) is None:

@@ -357,7 +357,7 @@ class KeyValueMethods(ClientMethods):
         chosen = KeyEventFilter(
             watched_prefix(checked_text(prefix), KEY_CHARACTERS_MAX), from_index
         )
-        convert = self._connection.skip_unknown(chosen.take, 'a change of a key')
+        convert = self._connection.topics.skip_unknown(chosen.take, 'a change of a key')
         receive = as_subscription(callback, convert)
         return self._connection.subscribe(
             KeyEventMessage,

@@ -215,7 +215,7 @@ class Objects(ClientMethods):
         return self._connection.open_stream(begin)
 
     def _watch(self, callback: Callable[[ObjectList], object], group: CallbackGroup) -> Watch:
-        known = self._connection.skip_unknown(map_from_message, 'a map of objects')
+        known = self._connection.topics.skip_unknown(map_from_message, 'a map of objects')
         receive = as_subscription(callback, known)
         return self._connection.subscribe(ObjectMap, 'object_map', receive, group, depth=1)
 

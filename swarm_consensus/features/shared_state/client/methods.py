@@ -210,7 +210,7 @@ class SharedState(ClientMethods):
         self, callback: Callable[[SharedEvent], object], group: CallbackGroup, prefix: str
     ) -> Watch:
         chosen = SharedEventFilter(watched_prefix(checked_text(prefix), kinds.KEY_CHARACTERS_MAX))
-        known = self._connection.skip_unknown(chosen.take, 'a change of the shared state')
+        known = self._connection.topics.skip_unknown(chosen.take, 'a change of the shared state')
 
         def receive(message: SharedEventMessage) -> None:
             for event in known(message) or ():
