@@ -21,7 +21,6 @@ import sys
 import numpy as np
 
 from swarm_consensus.client import AsyncioSwarmClient, RobotNotFoundError, SwarmClient
-from swarm_consensus.core.base.reasons import TOO_FEW_CONTRIBUTIONS, match_reason
 from swarm_consensus.examples._small_network import accuracy, train
 
 POLL_S = 0.1
@@ -65,7 +64,7 @@ async def _merge(swarm: AsyncioSwarmClient, model: str, robots: int) -> None:
     """Request a merge, retrying until enough robots have contributed."""
     while True:
         merged = await swarm.merge(model, contributions_min=robots)
-        if not match_reason(TOO_FEW_CONTRIBUTIONS, merged.decision.reason):
+        if merged.decision.answered or 'are needed' not in merged.decision.reason:
             print(
                 f'{merged.decision.status.name} {", ".join(merged.contributors)} '
                 f'{merged.decision.reason}',

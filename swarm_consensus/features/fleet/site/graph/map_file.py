@@ -17,7 +17,7 @@ import yaml
 
 from swarm_consensus.core.base.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
 from swarm_consensus.core.base.geometry.types import Pose
-from swarm_consensus.core.base.typed_text import decode_text
+from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text
 
 # Reading takes up to 20 bytes for each cell.
 CELLS_MAX = 64_000_000
@@ -106,6 +106,10 @@ def _read_description(path: Path) -> _Description:
         raise ValueError(error.strerror) from None
     except yaml.MarkedYAMLError as error:
         raise ValueError(f'invalid YAML: {error}') from None
+    except NotUtf8Error:
+        if path.suffix.lower() in ('.yaml', '.yml'):
+            raise
+        content = None  # Probably the map's image.
     except yaml.YAMLError:
         content = None
     if not isinstance(content, dict):
