@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, is_dataclass
 from enum import EnumType
+from functools import partial
 import inspect
 from types import UnionType
 from typing import Any, Union, get_args, get_origin, get_type_hints
@@ -12,6 +13,7 @@ from unittest.mock import MagicMock
 
 from swarm_consensus.client.reference import method_groups
 from swarm_consensus.core.client.attempts import Resend
+from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.methods import ClientMethods
 
 
@@ -73,6 +75,8 @@ def recorded_requests(name: str) -> list[RecordedRequest]:
     connection.robots.can_fail_over = False
     connection.request_id.side_effect = lambda given='': str(connection.request_id.call_count)
     connection.loop.spawn = lambda coroutine: coroutine.close()
+    connection.read = partial(RobotConnection.read, connection)
+    connection.change = partial(RobotConnection.change, connection)
     method(group(connection), **example_arguments(method))
     requests = []
     for (_, _, message), options in connection.ask.call_args_list:
