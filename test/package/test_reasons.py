@@ -33,6 +33,8 @@ ALLOWED = {
     'core/ros/context.py': {'initialize logging'},
     'core/ros/executor.py': {'parse params file'},
     'core/settings/yaml_tree.py': {'expected a single document', 'while scanning an alias'},
+    # A user's program cannot import the table; a test below holds the two together.
+    'examples/adapt_model.py': {'are needed'},
     # Names, not sentences: a setting, a mission's result, a unit and a diagnostic status.
     'cli/init.py': {'labels', '.labels'},
     'examples/warehouse.py': {'handed over'},
@@ -86,6 +88,11 @@ def test_no_module_matches_a_literal_sentence() -> None:
 )
 def test_check_detects_a_literal_match(line: str) -> None:
     assert list(matched_literals(line))
+
+
+def test_example_looks_for_a_part_of_its_entry() -> None:
+    (part,) = matched_literals(sources()['examples/adapt_model.py'])
+    assert part in reasons.TOO_FEW_CONTRIBUTIONS
 
 
 def test_page_compares_only_with_entries_and_states() -> None:
