@@ -34,7 +34,7 @@ VARYING = {
 # The client sends the name of a requester beside a change, and awaits no response.
 AWAITED = set(channel_endpoints()) - {'name_requester'}
 # The numbers of boots, of leases, and of the clients that own stops.
-LONG_NUMBER = re.compile(r'\d{10,}|(?<=/client-)[0-9a-f]+')
+LONG_NUMBER = re.compile(r'(?<=/client-)[0-9a-f]+|\d{10,}')
 
 
 @dataclass(frozen=True)
