@@ -95,7 +95,8 @@ def test_site_reaches_the_nodes_with_absolute_paths(tmp_path):
 @pytest.mark.slow
 def test_swarm_without_site_imports_nothing_heavy(tmp_path):
     program = (
-        'import sys; from swarm_consensus.core.settings import compose, swarm_file\n'
+        'import sys; from swarm_consensus.core.settings import swarm_file\n'
+        'from swarm_consensus.core.ros.processes import compose\n'
         'from swarm_consensus.core.settings.consensus_parameters import with_defaults\n'
         'from swarm_consensus.core.ros.node.consensus_settings import robot_from\n'
         f'specs = compose.compose(swarm_file.load_swarm({written(tmp_path, "")!r}))\n'
