@@ -1,4 +1,4 @@
-# Needs Python 3.11 to 3.14 (with headers and venv), a C++ compiler, and no ROS. `make help`.
+# Needs Python 3.14 (or 3.11 to 3.13) with headers and venv, a C++ compiler, and no ROS. `make help`.
 #
 # Everything runs in a virtual environment that is set up once (build_support/set_up.py), with the
 # ROS 2 wheels of Kilted, or of ROS=jazzy. The modules come live from the source tree; changed
@@ -132,11 +132,15 @@ test-all:  ## all other tests, except soaks and downloads of models
 LIBRARY_WORKERS ?= auto
 
 test-libraries:  ## the unit tests that use a library, on its version in Ubuntu 24.04 and on the lowest
+ifeq ($(ROS),jazzy)
 	@$(SET_UP) demo sim view test
 	@status=0; for set in ubuntu lowest; do \
 		$(BIN)/python build_support/libraries.py $$set -n $(LIBRARY_WORKERS) --dist loadscope \
 			$(PYTEST_ARGS) || status=1; \
 	done; exit $$status
+else
+	@$(MAKE) --no-print-directory $@ ROS=jazzy
+endif
 
 # Besides the smoke tests and the README's example: code that depends on the internals of ROS.
 JAZZY_TESTS := test/unit/core/ros/patches test/unit/core/ros/processes/test_loopback.py \
@@ -145,7 +149,7 @@ JAZZY_TESTS := test/unit/core/ros/patches test/unit/core/ros/processes/test_loop
 
 test-jazzy:  ## the smoke tests, the README's example, cameras and patches on Jazzy, in .venv-jazzy
 ifeq ($(ROS),jazzy)
-	@$(SET_UP) sim view smoke
+	@$(SET_UP) demo sim view test
 	@$(BIN)/pytest $(JAZZY_TESTS) $(PYTEST_ARGS)
 else
 	@$(MAKE) --no-print-directory $@ ROS=jazzy
@@ -238,7 +242,7 @@ evaluation:  ## measure, and write the tables of docs/performance.md (ONLY=name,
 		$(if $(filter 0,$(MEASURE)),--page-only)
 
 set-up:  ## only set up the environment
-	@$(SET_UP) demo sim view test bench docs
+	@$(SET_UP) demo sim view test $(if $(filter kilted,$(ROS)),bench docs)
 
 clean:  ## remove everything that was made, the environments too
 	rm -rf .venv .venv-* build install log *.egg-info

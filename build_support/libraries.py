@@ -50,7 +50,7 @@ UBUNTU_VERSIONS = {
 UBUNTU_IMPORTS = ('PIL', 'aiohttp', 'cryptography', 'cv2', 'numpy', 'rich', 'scipy', 'yaml')
 
 # The lower bounds of these extras are not tested.
-DEVELOPER_EXTRAS = ('bench', 'docs', 'fuzz', 'scores', 'smoke', 'test', 'train')
+DEVELOPER_EXTRAS = ('bench', 'docs', 'fuzz', 'scores', 'test', 'train')
 
 # For each library that users install, the tests below test/unit that run on its lower bound.
 LOWEST_TESTS: dict[str, tuple[str, ...]] = {

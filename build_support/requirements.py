@@ -118,7 +118,7 @@ _RUNTIME = (
     'cryptography >= 41.0',
     # Only for the example dds_member, and only where it has a wheel. Older versions fail on the
     # type descriptions of Fast DDS.
-    "cyclonedds >= 11.0.1; platform_machine == 'x86_64' and python_version < '3.14'",
+    "cyclonedds >= 11.0.1; platform_machine == 'x86_64'",
     'croniter >= 1.3',
     'ml_dtypes >= 0.2, != 0.7.0',  # for onnx; 0.7.0 adds 2 s to the startup of an inference node
     'msgspec >= 0.18.6',
@@ -145,15 +145,6 @@ _OTHER_BUILDS = {
 _PROMETHEUS = 'prometheus-client >= 0.16'
 _ZENOH = 'eclipse-zenoh >= 1.10, < 2'
 _MCP = 'mcp >= 2.4, < 3'
-_SMOKE = (
-    'httpx >= 0.27',
-    'hypothesis >= 6.100',
-    'pytest >= 8.0',
-    'pytest-timeout >= 2.3',
-    'pytest-xdist >= 3.6',
-    _MCP,
-    _PROMETHEUS,
-)
 
 # Optional extras. `test` includes the build requirements, because tests run colcon.
 _EXTRAS: dict[str, tuple[str, ...]] = {
@@ -175,8 +166,6 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     # Metrics for `DATA=FILE make bench ONLY=objects` only; separate because it replaces OpenCV.
     'scores': ('trackeval >= 1.3',),
     'sim': ('mujoco >= 4.0',),
-    # `make test-jazzy`, which does without the large tools of `test`.
-    'smoke': _SMOKE,
     'test': (
         'av >= 18',
         'axe-playwright-python >= 0.1.8',
@@ -188,17 +177,23 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'colcon-recursive-crawl >= 0.2.3',
         'colcon-ros >= 0.4',
         'confluent-kafka >= 2.16',
+        'httpx >= 0.27',
+        'hypothesis >= 6.100',
         'mcap-ros2-support >= 0.5.5',
         'mypy >= 1.10',
         'openapi-python-client >= 0.26',
         'openapi-spec-validator >= 0.7',
         'playwright >= 1.48',  # uses an installed browser; none is downloaded
+        'pytest >= 8.0',
+        'pytest-timeout >= 2.3',
+        'pytest-xdist >= 3.6',
         'rosbags >= 0.11',
         'tokenizers >= 0.20, < 1',
         'ruff >= 0.12',
         'schemathesis >= 4.0',
         'types-PyYAML >= 6.0',
-        *_SMOKE,
+        _MCP,
+        _PROMETHEUS,
         _ZENOH,
     ),
     # tools/detector_training. No make target installs it, because it is large.

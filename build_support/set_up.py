@@ -60,7 +60,7 @@ REMEDIES: tuple[tuple[str, str], ...] = (
     (
         r'(?:satisfies the requirement|distribution found for) ros-',
         'There are no ROS 2 wheels for this machine. They exist for Linux with glibc on x86-64 '
-        'and CPython 3.11 to 3.14: make PYTHON=/path/to/python3.12 chooses another '
+        'and CPython 3.11 to 3.14: make PYTHON=/path/to/python3.14 chooses another '
         'Python.',
     ),
     (
@@ -101,7 +101,7 @@ def check_machine() -> None:
         raise StepFailed(
             f"Python's headers are missing ({header}); the ROS 2 interfaces are compiled against "
             'them. Debian, Ubuntu: apt install python3-dev. Or name a Python that has them: '
-            'make PYTHON=/path/to/python3.12 ...'
+            'make PYTHON=/path/to/python3.14 ...'
         )
     try:
         import ensurepip  # noqa: F401
@@ -279,17 +279,18 @@ def compiled_digest() -> str:
     return hashlib.sha256('\n'.join([digest(COMPILED), *examples]).encode()).hexdigest()
 
 
-def kept_build(compiled: str, site_packages: Path) -> Path:
+def kept_build(compiled: str, version: str, site_packages: Path) -> Path:
     """
     Return the build cache directory, shared by all checkouts with the same interfaces.
 
     :param compiled: digest of the sources.
+    :param version: the `sys.version` of the environment.
     :param site_packages: directory with the ROS 2 wheels that the build is compiled against.
     """
     cache = Path(os.environ.get('XDG_CACHE_HOME') or Path.home() / '.cache')
     against = [path.name for path in site_packages.glob('*.dist-info')]
     against = sorted(name for name in against if name.startswith(('ros_', 'numpy-')))
-    name = hashlib.sha256('\n'.join([compiled, sys.version, *against]).encode()).hexdigest()
+    name = hashlib.sha256('\n'.join([compiled, version, *against]).encode()).hexdigest()
     return cache / 'swarm_consensus' / 'interfaces' / name
 
 
@@ -318,13 +319,16 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
     """
     ros = requirements.distribution()
     python = folder / 'bin' / 'python'
-    site_packages = folder / 'lib' / f'python{sysconfig.get_python_version()}' / 'site-packages'
     record_file = folder / 'swarm_consensus_set_up.json'
 
     record = {}
     # Recreate the environment if its Python no longer runs (after an upgrade or a move).
     if record_file.exists() and subprocess.call([python, '-c', '']) == 0:
         record = json.loads(record_file.read_text())
+    # An existing environment keeps its Python, which may differ from the one that runs this.
+    version = record.get('python', sys.version)
+    minor_version = '.'.join(version.split('.')[:2])
+    site_packages = folder / 'lib' / f'python{minor_version}' / 'site-packages'
 
     known = requirements.extras(ros)
     needed = [*requirements.build(ros), *requirements.runtime(ros)]
@@ -370,7 +374,7 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
         save()
     if stale:
         build = [*pip, '--verbose', '--no-build-isolation', '--no-deps', '--editable', str(ROOT)]
-        kept = kept_build(compiled, site_packages)
+        kept = kept_build(compiled, version, site_packages)
         os.environ[KEPT_VARIABLE] = str(kept)
         doing = 'compiling'
         if kept.is_dir():

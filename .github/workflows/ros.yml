@@ -57,6 +57,12 @@ jobs:
         with:
           # The tests of mixed releases run earlier commits.
           fetch-depth: 0
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the tests
         # Network namespaces and mounts need root.

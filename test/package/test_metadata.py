@@ -255,7 +255,7 @@ def test_ros_pip_requirements_match_the_wheel_requirements(requirements: ModuleT
 
 @pytest.mark.parametrize(
     ('processor', 'python', 'has_wheel'),
-    [('x86_64', '3.13', True), ('x86_64', '3.14', False), ('aarch64', '3.12', False)],
+    [('x86_64', '3.13', True), ('x86_64', '3.14', True), ('aarch64', '3.12', False)],
 )
 def test_cyclonedds_is_required_only_where_it_has_a_wheel(
     requirements: ModuleType, processor: str, python: str, has_wheel: bool

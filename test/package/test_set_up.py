@@ -49,6 +49,14 @@ def test_setup_finds_a_supported_python(only_these_programs) -> None:
     assert found.stdout.strip() == f'{path}/python3.12'
 
 
+@pytest.mark.parametrize(('ros', 'name'), [('kilted', 'python3.14'), ('jazzy', 'python3.12')])
+def test_setup_prefers_the_newest_python_except_for_jazzy(only_these_programs, ros, name) -> None:
+    names = ('python3', 'python3.12', 'python3.14')
+    path = only_these_programs(**dict.fromkeys(names, f'exec {sys.executable} "$@"'))
+    found = run('/bin/sh', SUPPORT / 'find_python.sh', PATH=path, SWARM_CONSENSUS_ROS=ros)
+    assert found.stdout.strip() == f'{path}/{name}'
+
+
 def test_setup_without_a_supported_python_names_the_required_version(only_these_programs) -> None:
     path = only_these_programs(python3='echo "Python 3.9.2"; exit 1')
     found = run('/bin/sh', SUPPORT / 'find_python.sh', PATH=path)

@@ -45,7 +45,7 @@ def test_robot_requirements_resolve_to_binary_wheels(uv: Path, processor: str, p
     lines = (ROOT / 'requirements-ros.txt').read_text() + 'onnxruntime\n'
     found = resolve(uv, lines, processor, python)
     assert {'msgspec', 'onnxruntime'} <= found
-    assert ('cyclonedds' in found) == (processor == 'x86_64' and python != '3.14')
+    assert ('cyclonedds' in found) == (processor == 'x86_64')
 
 
 @pytest.mark.parametrize('python', PYTHONS)
