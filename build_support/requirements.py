@@ -161,8 +161,8 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     'kafka': ('confluent-kafka >= 2.16',),
     # `metrics: {first_port: ...}`.
     'metrics': (_PROMETHEUS,),
-    # Semantic search of memories; tokenizers 1.0 has a different API.
-    'recall': ('huggingface_hub >= 0.20', 'tokenizers >= 0.20, < 1'),
+    # Semantic search of memories.
+    'recall': ('huggingface_hub >= 0.20', 'tokenizers >= 1.0.1, < 2'),
     # Metrics for `DATA=FILE make bench ONLY=objects` only; separate because it replaces OpenCV.
     'scores': ('trackeval >= 1.3',),
     'sim': ('mujoco >= 4.0',),
@@ -188,7 +188,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
         'pytest-timeout >= 2.3',
         'pytest-xdist >= 3.6',
         'rosbags >= 0.11',
-        'tokenizers >= 0.20, < 1',
+        'tokenizers >= 1.0.1, < 2',
         'ruff >= 0.12',
         'schemathesis >= 4.0',
         'types-PyYAML >= 6.0',

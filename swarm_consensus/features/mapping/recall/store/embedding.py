@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 import onnxruntime
@@ -55,7 +54,7 @@ def model_folder(name: str) -> Path:
 
 
 def _tokenizers_hint() -> str:
-    return f'the language model needs tokenizers: {install_command("tokenizers~=0.20")}'
+    return f'the language model needs tokenizers 1: {install_command("tokenizers~=1.0")}'
 
 
 class Embedder:
@@ -70,7 +69,7 @@ class Embedder:
     @PROGRESS.slow_work()
     def __init__(self, folder: Path) -> None:
         try:
-            from tokenizers import Tokenizer
+            from tokenizers import Padding, Tokenizer, Truncation
         except ImportError:
             raise LanguageModelError(_tokenizers_hint()) from None
         path = next((folder / name for name in MODEL_FILES if (folder / name).is_file()), None)
@@ -82,12 +81,13 @@ class Embedder:
         # Embedding is not urgent and shares the CPU with the sensor models.
         options.intra_op_num_threads = 1
         try:
-            self._tokenizer: Any = Tokenizer.from_file(str(folder / TOKENIZER_FILE))
+            tokenizer = Tokenizer.from_file(folder / TOKENIZER_FILE)
+            tokenizer.truncation = Truncation(max_length=TOKENS_MAX)
+            tokenizer.padding = Padding()
+            self._tokenizer = tokenizer.compile()
             self._session = onnxruntime.InferenceSession(
                 str(path), options, providers=['CPUExecutionProvider']
             )
-            self._tokenizer.enable_truncation(TOKENS_MAX)
-            self._tokenizer.enable_padding()
             self._inputs = {each.name for each in self._session.get_inputs()}
             self.size = self.embed(['test']).shape[1]
         except Exception as error:  # noqa: BLE001 -- both libraries raise what they like
