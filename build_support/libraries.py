@@ -38,6 +38,7 @@ UBUNTU_VERSIONS = {
     'opencv-python-headless': '4.6.0.66',
     'pillow': '10.2.0',
     'pluggy': '1.4.0',
+    'psutil': '5.9.8',
     'pytest': '7.4.4',
     'pytest-timeout': '2.2.0',
     'pytest-xdist': '3.4.0',
@@ -47,7 +48,17 @@ UBUNTU_VERSIONS = {
 }
 
 # The import names of those that the package uses.
-UBUNTU_IMPORTS = ('PIL', 'aiohttp', 'cryptography', 'cv2', 'numpy', 'rich', 'scipy', 'yaml')
+UBUNTU_IMPORTS = (
+    'PIL',
+    'aiohttp',
+    'cryptography',
+    'cv2',
+    'numpy',
+    'psutil',
+    'rich',
+    'scipy',
+    'yaml',
+)
 
 # The lower bounds of these extras are not tested.
 DEVELOPER_EXTRAS = ('bench', 'docs', 'fuzz', 'scores', 'test', 'train')
@@ -86,6 +97,7 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
     'prometheus-client': (
         'features/admin/metrics/test_metrics.py::test_metrics_reflect_robot_status',
     ),
+    'psutil': ('core/ros/test_interfaces.py',),
     'pynacl': (
         'core/radio/keys/test_macs.py',
         'core/radio/keys/test_threshold_coin.py::test_curve_arithmetic_matches_scalar_arithmetic',

@@ -49,7 +49,9 @@ PACKAGES = {
 }
 # The only feature that the core imports: keys and leases are part of its state.
 CORE_FEATURE = 'features.keyvalue.protocol.'
-CORE_LIBRARIES = frozenset('cryptography mcap msgspec nacl numpy yaml zenoh zstandard'.split())
+CORE_LIBRARIES = frozenset(
+    'cryptography mcap msgspec nacl numpy psutil yaml zenoh zstandard'.split()
+)
 
 PROTOCOL = re.compile(r'core\.log\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.

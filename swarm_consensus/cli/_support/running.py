@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from pathlib import Path
+
+import psutil
 
 from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.node_spec import NodeSpec
@@ -47,8 +48,6 @@ def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
 def _parent(process: int) -> int:
     """Return the ID of the parent process, or 0 if it is unavailable."""
     try:
-        status = Path(f'/proc/{process}/stat').read_text()
-    except OSError:
+        return psutil.Process(process).ppid()
+    except psutil.Error:
         return 0
-    # The preceding process name may contain spaces and parentheses.
-    return int(status.rpartition(')')[2].split()[1])

@@ -7,15 +7,13 @@ whose nodes start before its Wi-Fi has an address would never reach its peers.
 
 from __future__ import annotations
 
-from array import array
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-import fcntl
 import os
 import socket
-import struct
 from typing import Protocol
 
+import psutil
 from rclpy.clock import Clock, ClockType
 from rclpy.timer import Timer
 
@@ -28,22 +26,6 @@ LOOK_S = 2.0
 # address.
 LOOKS = 2
 
-# netdevice(7) ioctls that read the flags and the address of an interface.
-_SIOCGIFFLAGS = 0x8913
-_SIOCGIFADDR = 0x8915
-_SIOCGIFCONF = 0x8912
-_UP = 0x1
-_LOOPBACK = 0x8
-_RUNNING = 0x40
-_REQUEST = struct.Struct('16s16s')
-# `struct ifconf`, and the `struct ifreq` of its list: a label, and an IPv4 address in a union.
-_LIST = struct.Struct('iP')
-_LISTED = struct.Struct(f'16s4x4s{2 * struct.calcsize("P")}x')
-_ADDRESSES_MAX = 1024
-_FLAGS = struct.Struct('H')
-# Position of the address in the result, after the family and the port.
-_ADDRESS = slice(20, 24)
-
 
 def host_addresses() -> frozenset[str]:
     """Return the first IPv4 address of each running interface except loopback."""
@@ -52,39 +34,31 @@ def host_addresses() -> frozenset[str]:
 
 def interface_addresses() -> dict[str, str]:
     """Like `host_addresses`, by the name of the interface."""
-    found = {}
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
-        for _, name in socket.if_nameindex():
-            request = _REQUEST.pack(name.encode(), b'')
-            try:
-                (flags,) = _FLAGS.unpack_from(
-                    fcntl.ioctl(asked, _SIOCGIFFLAGS, request), len(request) // 2
-                )
-                answer = fcntl.ioctl(asked, _SIOCGIFADDR, request)
-            except OSError:
-                # The interface has no address or was just removed.
-                continue
-            if flags & _UP and flags & _RUNNING and not flags & _LOOPBACK:
-                found[name] = socket.inet_ntoa(answer[_ADDRESS])
-    return found
+    addresses = _ipv4_addresses()
+    return {
+        name: addresses[name][0]
+        for name, interface in psutil.net_if_stats().items()
+        if interface.isup and 'loopback' not in interface.flags and addresses.get(name)
+    }
 
 
 def addresses_except(interface: str) -> frozenset[str]:
     """Return all IPv4 addresses but those of loopback and of one interface, by name or address."""
-    entries = array('B', bytes(_ADDRESSES_MAX * _LISTED.size))
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as asked:
-        answer = fcntl.ioctl(
-            asked, _SIOCGIFCONF, _LIST.pack(len(entries), entries.buffer_info()[0])
-        )
-    size, _ = _LIST.unpack(answer)
-    found = set()
-    for label, packed in _LISTED.iter_unpack(entries[:size]):
-        name = os.fsdecode(label.partition(b'\0')[0])
-        address = socket.inet_ntoa(packed)
-        is_inside = interface in (name, name.partition(':')[0], address)
-        if not is_inside and not address.startswith('127.'):
-            found.add(address)
-    return frozenset(found)
+    return frozenset(
+        address
+        for label, addresses in _ipv4_addresses().items()
+        for address in addresses
+        if interface not in (label, label.partition(':')[0], address)
+        and not address.startswith('127.')
+    )
+
+
+def _ipv4_addresses() -> dict[str, list[str]]:
+    """Return the addresses by their label: the name of the interface, or an alias like `eth0:1`."""
+    return {
+        label: [each.address for each in addresses if each.family == socket.AF_INET]
+        for label, addresses in psutil.net_if_addrs().items()
+    }
 
 
 def distinguish_host() -> None:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import psutil
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.inference.detection.detector import Detector, Thresholds
@@ -190,12 +191,9 @@ def _input_of(model: LoadedModel) -> object:
 
 
 def _peak_mb() -> float:
-    return _field_mb('/proc/self/status', 'VmHWM')
+    # psutil has no peak on Linux, and that of getrusage includes the parent's from before the exec.
+    return int(Path('/proc/self/status').read_text().partition('VmHWM:')[2].split()[0]) / 1024
 
 
 def _available_mb() -> float:
-    return _field_mb('/proc/meminfo', 'MemAvailable')
-
-
-def _field_mb(file: str, field: str) -> float:
-    return int(Path(file).read_text().partition(f'{field}:')[2].split()[0]) / 1024
+    return psutil.virtual_memory().available / 2**20
