@@ -8,6 +8,7 @@ only an observer sees.
 from __future__ import annotations
 
 from enum import Enum
+from typing import NamedTuple
 
 from swarm_consensus.core.base.reasons import NO_WORKER
 from swarm_consensus.core.base.values import value
@@ -104,7 +105,7 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
         summary = summaries.get(row.robot)
         load = loads.get(row.robot, '')
         is_off = summary is not None and summary.may_be_off and not row.heard
-        kind, text, reason = (
+        kind, text, reason, named_task = (
             (None if is_off else _hindrance(row, duty))
             or _from_log(summary)
             or _work(view, duty, task)
@@ -116,7 +117,7 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
         is_lent = summary is not None and summary.activity == ActivityCode.MISSION
         if kind is ActivityKind.WORKING and is_lent and row.robot in standing:
             kind = ActivityKind.WAITING
-        if load and load not in text:
+        if load and load != named_task:
             text += f'; has the load of {load}'
         if listing and not (listing.problem or is_off) and (words := routes.get(row.robot)):
             text = f'{text}; {words}'
@@ -127,55 +128,63 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
     return found
 
 
-_Words = tuple[ActivityKind, str, str]
+class _Words(NamedTuple):
+    kind: ActivityKind
+    text: str
+    reason: str
+    named_task: str = ''
 
 
 def _hindrance(row: RobotRow, duty: DutyRow) -> _Words | None:
     """Describe a state that overrides the robot's task."""
     if not row.heard:
         if row.state == 'left':
-            return ActivityKind.UNAVAILABLE, 'left the swarm', 'it has announced that it leaves'
+            return _Words(
+                ActivityKind.UNAVAILABLE, 'left the swarm', 'it has announced that it leaves'
+            )
         others = '' if row.state == 'unknown' else f'; other robots report it as {row.state}'
-        return ActivityKind.UNKNOWN, 'not heard', f'its status does not arrive here{others}'
+        return _Words(ActivityKind.UNKNOWN, 'not heard', f'its status does not arrive here{others}')
     if duty.stops:
         reason = f'a stop holds until it is released: {", ".join(duty.stops)}'
-        return ActivityKind.HELD, 'told to stop', reason
+        return _Words(ActivityKind.HELD, 'told to stop', reason)
     if duty.hold:
-        return ActivityKind.HELD, 'must not move', duty.hold
+        return _Words(ActivityKind.HELD, 'must not move', duty.hold)
     if not row.has_quorum and row.part != 'guest':
         reason = (
             'the robot is not in contact with a majority of the voters: it cannot get or keep tasks'
         )
-        return ActivityKind.UNAVAILABLE, 'no quorum', reason
+        return _Words(ActivityKind.UNAVAILABLE, 'no quorum', reason)
     if duty.overdue:
-        return ActivityKind.UNAVAILABLE, 'does not stop', duty.overdue
+        return _Words(ActivityKind.UNAVAILABLE, 'does not stop', duty.overdue)
     return None
 
 
 def _from_log(summary: RobotSummary | None) -> _Words | None:
     if summary is None or summary.activity not in _KINDS:
         return None
-    return _KINDS[summary.activity], summary.text, summary.reason
+    return _Words(_KINDS[summary.activity], summary.text, summary.reason, summary.task)
 
 
 def _waiting_load(load: str) -> _Words | None:
     reason = 'it takes no other task until the load is delivered or resolved'
-    return (ActivityKind.UNAVAILABLE, f'has the load of {load}', reason) if load else None
+    return (
+        _Words(ActivityKind.UNAVAILABLE, f'has the load of {load}', reason, load) if load else None
+    )
 
 
 def _work(view: SwarmView, duty: DutyRow, task: TaskLine | None) -> _Words | None:
     if task is None or view.work.problem:
         if duty.task:
-            return ActivityKind.WORKING, f'working on {duty.task}', ''
+            return _Words(ActivityKind.WORKING, f'working on {duty.task}', '', duty.task)
         if task is None:
             return None
         reason = f'the list of tasks is out of date: {view.work.problem}'
-        return ActivityKind.UNKNOWN, f'last known task: {task.task}', reason
+        return _Words(ActivityKind.UNKNOWN, f'last known task: {task.task}', reason, task.task)
     if duty.refusal or duty.worker is WorkerDuty.SILENT:
         # The log lags behind the worker, which has already dropped the task.
         return None
     reason = task.reason if task.status == 'STOPPING' else ''
-    return ActivityKind.WORKING, f'{_VERBS[task.status]} {task.task}', reason
+    return _Words(ActivityKind.WORKING, f'{_VERBS[task.status]} {task.task}', reason, task.task)
 
 
 def _charging(duty: DutyRow) -> _Words | None:
@@ -183,29 +192,29 @@ def _charging(duty: DutyRow) -> _Words | None:
     if duty.worker is WorkerDuty.SILENT:
         return None
     words = CHARGING_WORDS.get(code)
-    return None if words is None else (_KINDS[words.code], words.text, reason)
+    return None if words is None else _Words(_KINDS[words.code], words.text, reason)
 
 
 def _refusal(duty: DutyRow) -> _Words | None:
     if duty.refusal:
         text = _REFUSAL_WORDS.get(duty.code, 'takes no tasks')
-        return ActivityKind.UNAVAILABLE, text, duty.refusal
+        return _Words(ActivityKind.UNAVAILABLE, text, duty.refusal)
     if duty.worker is WorkerDuty.SILENT:
         reason = "the robot's worker no longer reports: the program has ended or hangs"
-        return ActivityKind.UNAVAILABLE, 'worker silent', reason
+        return _Words(ActivityKind.UNAVAILABLE, 'worker silent', reason)
     code = duty.code and f': {duty.code}'
     if duty.worker is WorkerDuty.PAUSED:
         reason = duty.reason or 'its worker takes no tasks for the moment'
-        return ActivityKind.UNAVAILABLE, f'paused{code}', reason
+        return _Words(ActivityKind.UNAVAILABLE, f'paused{code}', reason)
     if duty.worker is WorkerDuty.OFF:
         reason = duty.reason or 'its worker reports that it takes no tasks'
-        return ActivityKind.UNAVAILABLE, f'off duty{code}', reason
+        return _Words(ActivityKind.UNAVAILABLE, f'off duty{code}', reason)
     return None
 
 
 def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Words:
     if row.robot in view.work.suspects:
-        return ActivityKind.UNAVAILABLE, 'suspect', view.work.suspects[row.robot]
+        return _Words(ActivityKind.UNAVAILABLE, 'suspect', view.work.suspects[row.robot])
     if duty.worker is WorkerDuty.NONE:
         observes = any(
             belief.fresh and belief.robot == row.robot
@@ -213,11 +222,11 @@ def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Wor
             for belief in subject.beliefs
         ) or any(each.robot == row.robot and each.rate_hz for each in view.detectors)
         reason = 'no worker, such as nav_worker, reports for this robot'
-        return ActivityKind.IDLE, 'observing' if observes else NO_WORKER, reason
+        return _Words(ActivityKind.IDLE, 'observing' if observes else NO_WORKER, reason)
     if view.work.problem or not view.work.robot:
         reason = f'the tasks are not known: {view.work.problem or "no robot has listed them yet"}'
-        return ActivityKind.UNKNOWN, 'on duty', reason
+        return _Words(ActivityKind.UNKNOWN, 'on duty', reason)
     if any_open:
         reason = 'tasks are open, but none is awarded to this robot; see the reason of each task'
-        return ActivityKind.IDLE, 'waiting for a task', reason
-    return ActivityKind.IDLE, 'idle', 'no task is open'
+        return _Words(ActivityKind.IDLE, 'waiting for a task', reason)
+    return _Words(ActivityKind.IDLE, 'idle', 'no task is open')

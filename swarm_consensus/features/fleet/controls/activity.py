@@ -29,6 +29,7 @@ class _Words(NamedTuple):
     text: str
     reason: str = ''
     drives_to_charger: bool = False
+    names_task: bool = False
 
 
 # By the reason code of a worker that takes no tasks.
@@ -68,7 +69,7 @@ class FleetActivities:
             words = self._idle_wait(robot) or words
         text = words.text
         load = state.tasks.loads.get(robot, '')
-        if load and load not in text:
+        if load and not words.names_task:
             verb = 'may have' if state.tasks.step_of(load) == PICKUP else 'has'
             text += f'; {verb} the load of {load}'
         row = state.controls.orders.get(robot)
@@ -112,7 +113,9 @@ class FleetActivities:
         words = _availability(state, robot)
         if words.code is not ActivityCode.LOADED:
             return words
-        return _Words(ActivityCode.LOADED, f'returns with the load of {load}', away)
+        return _Words(
+            ActivityCode.LOADED, f'returns with the load of {load}', away, names_task=True
+        )
 
     def _wait(self, robot: str, words: _Words) -> _Words | None:
         """Return the activity of a robot that should move, if it stands."""
@@ -121,9 +124,10 @@ class FleetActivities:
         if task and book.live[task].status is TaskStatus.STOPPING:
             return None
         if chain := self._waits.chain(robot):
-            return _Words(ActivityCode.WAITS_FOR_ROBOT, words.text, self._chain_text(chain))
+            return words._replace(code=ActivityCode.WAITS_FOR_ROBOT, reason=self._chain_text(chain))
         if task and (blockage := self._waits.blockage(robot, book.live[task])):
-            return _Words(ActivityCode.BLOCKED, f'cannot continue with {task}', blockage)
+            text = f'cannot continue with {task}'
+            return _Words(ActivityCode.BLOCKED, text, blockage, names_task=True)
         return None
 
     def _wait_on_way_to_charger(self, robot: str, words: _Words) -> _Words | None:
@@ -185,9 +189,8 @@ def _waiting_load(state: StateWithTasks, load: str) -> _Words | None:
     record = book.live[load]
     if state.controls.awaits_confirmation(book, load):
         reason = f'a person must confirm the {trip.step} at {trip.place.title}'
-        words = _Words(
-            ActivityCode.AWAITS_CONFIRMATION, f'waits for a confirmation of {load}', reason
-        )
+        text = f'waits for a confirmation of {load}'
+        words = _Words(ActivityCode.AWAITS_CONFIRMATION, text, reason, names_task=True)
         return None if state.controls.parked else words
     if trip.resumable and record.reason != DISOWNED and record.failures < record.attempts_max:
         return None
@@ -196,7 +199,7 @@ def _waiting_load(state: StateWithTasks, load: str) -> _Words | None:
 
 def _needs_person(record: TaskRecord) -> _Words:
     text = f'needs a person for the load of {record.name}'
-    return _Words(ActivityCode.NEEDS_PERSON, text, record.reason)
+    return _Words(ActivityCode.NEEDS_PERSON, text, record.reason, names_task=True)
 
 
 def _work(state: StateWithTasks, robot: str) -> _Words | None:
@@ -207,11 +210,11 @@ def _work(state: StateWithTasks, robot: str) -> _Words | None:
         return None
     record = book.live[task]
     if record.status is TaskStatus.STOPPING:
-        return _Words(ActivityCode.WORKING, f'giving up {task}', record.reason)
+        return _Words(ActivityCode.WORKING, f'giving up {task}', record.reason, names_task=True)
     if book.step_of(task) == DROPOFF:
-        return _Words(ActivityCode.LOADED, f'carries the load of {task}')
+        return _Words(ActivityCode.LOADED, f'carries the load of {task}', names_task=True)
     verb = 'working on' if record.status is TaskStatus.STARTED else 'assigned to'
-    return _Words(ActivityCode.WORKING, f'{verb} {task}')
+    return _Words(ActivityCode.WORKING, f'{verb} {task}', names_task=True)
 
 
 def _order(state: StateWithTasks, robot: str) -> _Words | None:
