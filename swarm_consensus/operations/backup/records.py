@@ -97,7 +97,8 @@ class MergedRecords:
             yield from self._replica(robot, restored(own)[0] or nameless, incarnation)
 
     def _replica(self, robot: str, image: Image, incarnation: int) -> list[Record]:
-        state, level = ReplicaState(image.metadata.context, image.writes), self._level
+        state = ReplicaState(image.metadata.context, image.writes)
+        level = self._level
         _join(state, self._shared)
         # The robot writes under a new name. It keeps the old ones to repeat writes that a
         # settlement has made void.

@@ -190,7 +190,9 @@ class FleetState(ReplicatedState):
     def _change_tasks(
         self, operation: Operation | AddOperation | MoveTasks | LimitTasks | ResolveTransport
     ) -> Effects:
-        book, index, time_ms = self.tasks, self.index, self.keyvalue.leases.time_ms
+        book = self.tasks
+        index = self.index
+        time_ms = self.keyvalue.leases.time_ms
         if isinstance(operation, AddOperation):
             return add_task(book, self.keyvalue, index, addition_of(operation))
         if isinstance(operation, MoveTasks):

@@ -105,7 +105,8 @@ class Replica(LocalWrites):
 
     def _changed_here(self) -> None:
         """Mark the state to be persisted before sending, and schedule a digest."""
-        self._must_keep = self._metadata_changed = True
+        self._must_keep = True
+        self._metadata_changed = True
         self._peers.changed()
 
     # -- peers -------------------------------------------------------------------------------------
