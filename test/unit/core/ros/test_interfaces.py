@@ -11,7 +11,7 @@ import pytest
 from swarm_consensus.core.ros.host_addresses import addresses_except, interface_addresses
 
 
-@pytest.mark.skipif(not shutil.which('ip'), reason='needs ip')
+@pytest.mark.skipif(not shutil.which('ip'), reason='needs iproute2')
 def test_addresses_are_those_that_the_kernel_lists() -> None:
     listed = json.loads(subprocess.check_output(['ip', '-json', '-4', 'address']))
     outer = [each for each in listed if 'LOOPBACK' not in each['flags']]

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 MANUAL = 'objects.md'
 HEAD = ('id', 'label', 'p', 'x', 'y', 'z', 'm/s', 'seen by', 'was')
+NUMERIC = ('p', 'x', 'y', 'z', 'm/s')
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -54,16 +55,18 @@ def cells(each: MapObject) -> tuple[str, ...]:
 
 def table(found: ObjectList) -> list[str]:
     """Return the lines of the table; positions are in m."""
-    rows = [HEAD, *([escaped(cell) for cell in cells(each)] for each in found.objects)]
-    widths = [max(len(row[column]) for row in rows) for column in range(len(HEAD))]
-    return [
-        '  '.join(
-            # Right-align the numeric columns.
-            cell.rjust(width) if 2 <= column <= 6 else cell.ljust(width)
-            for column, (cell, width) in enumerate(zip(row, widths, strict=True))
-        ).rstrip()
-        for row in rows
-    ]
+    from rich.console import Console
+    from rich.table import Table
+
+    grid = Table(box=None, pad_edge=False)
+    for name in HEAD:
+        grid.add_column(name, justify='right' if name in NUMERIC else 'left')
+    for each in found.objects:
+        grid.add_row(*map(escaped, cells(each)))
+    # Labels are the user's text, and a row is never wrapped.
+    console = Console(width=sys.maxsize, markup=False, emoji=False)
+    lines = console.render_lines(grid, pad=False)
+    return [''.join(part.text for part in parts).rstrip() for parts in lines]
 
 
 def line(change: ObjectChange) -> str:
