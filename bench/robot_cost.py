@@ -21,6 +21,7 @@ from typing import Any
 from bench.decision import LABELS, Probe
 from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
+from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 
 ROBOTS = 5
 SETTLE_S = 3.0
@@ -98,7 +99,7 @@ def _idle_rows() -> list[dict[str, Any]]:
 
 def _seconds_to_exit(pid: int) -> float:
     """Interrupt a child process, and return the time until it exits or the wait times out."""
-    exited = os.pidfd_open(pid)
+    exited = pidfd_open(pid)
     try:
         began = time.monotonic()
         os.kill(pid, signal.SIGINT)

@@ -19,6 +19,7 @@ import sys
 import threading
 
 from swarm_consensus.core.ros.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
+from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 from swarm_testing.namespaces import current_namespace
 
 # Prefixes of variables that Python or the dynamic loader reads at startup.
@@ -44,7 +45,7 @@ class ForkedChild:
         self.pid = process.pid
         self.stdout = io.TextIOWrapper(process.stdout, errors='replace')
         self._process = process
-        self._ended = os.pidfd_open(process.pid)
+        self._ended = pidfd_open(process.pid)
         self._lock = threading.Lock()
 
     def poll(self) -> int | None:

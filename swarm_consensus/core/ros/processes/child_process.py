@@ -19,6 +19,7 @@ import sys
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
 from swarm_consensus.core.ros.processes.hosted import HostedNode
+from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 
 _PR_SET_PDEATHSIG = 1
 _READ_BYTES = 65_536
@@ -132,8 +133,8 @@ class ChildProcess:
         os.set_blocking(self._pipe.fileno(), False)
         self._partial = b''
         self.pid = self._popen.pid
-        # Wakes the owner's selector when the process exits; -1 if pidfd is unsupported.
-        self.pidfd = os.pidfd_open(self.pid) if hasattr(os, 'pidfd_open') else -1
+        # Wakes the owner's selector when the process exits.
+        self.pidfd = pidfd_open(self.pid)
 
     @property
     def output(self) -> int:

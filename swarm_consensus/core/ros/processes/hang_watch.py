@@ -21,6 +21,7 @@ from swarm_consensus.core.ros.processes.progress import (
     PROGRESS_VARIABLE,
     ProgressReport,
 )
+from swarm_consensus.core.ros.processes.system_calls import memfd_create
 
 # A disk, and slow work that uses no CPU, get this multiple of the timeout.
 SLOW_WORK_FACTOR = 10
@@ -125,7 +126,7 @@ class HangWatch:
 
     def __init__(self, timeout_s: float) -> None:
         self._detector = HangDetector(timeout_s, time.monotonic())
-        self._descriptor = os.memfd_create(PROGRESS_FILE_NAME)
+        self._descriptor = memfd_create(PROGRESS_FILE_NAME)
         self.period_s = self._detector.period_s
         # Unlike an inherited descriptor, a path also reaches a forked or re-executed child.
         path = f'/proc/{os.getpid()}/fd/{self._descriptor}'

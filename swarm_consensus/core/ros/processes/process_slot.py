@@ -157,8 +157,7 @@ class ProcessSlot:
         if self._hang_watch is not None:
             self.due = self._started_at + self._hang_watch.period_s
         self._selector.register(process.output, selectors.EVENT_READ, self)
-        if process.pidfd >= 0:
-            self._selector.register(process.pidfd, selectors.EVENT_READ, self)
+        self._selector.register(process.pidfd, selectors.EVENT_READ, self)
         self._report_event(ProcessEventKind.STARTED, f'started, process {process.pid}')
 
     def read_output(self) -> None:
@@ -194,8 +193,7 @@ class ProcessSlot:
         if process.output >= 0:
             self._selector.unregister(process.output)
             self._forward_lines(process.last_lines())
-        if process.pidfd >= 0:
-            self._selector.unregister(process.pidfd)
+        self._selector.unregister(process.pidfd)
         process.release()
         self._close_hang_watch()
         self.process = None

@@ -27,9 +27,6 @@ from swarm_consensus.core.ros.processes.supervision import (
     Respawn,
 )
 
-# Polling interval on systems that cannot notify us when a process exits.
-_POLL = 0.1  # s
-
 
 class Supervisor:
     """
@@ -283,8 +280,4 @@ class Supervisor:
         """Return the select timeout in seconds, or None to wait indefinitely."""
         now = time.monotonic()
         times = [slot.due - now for slot in self._slots.values() if slot.due is not None]
-        if any(
-            slot.process is not None and slot.process.pidfd < 0 for slot in self._slots.values()
-        ):
-            times.append(_POLL)
         return max(0.0, min(times)) if times else None

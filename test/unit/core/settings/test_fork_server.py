@@ -17,6 +17,7 @@ import pytest
 from swarm_consensus.core.ros.processes.child_process import ChildProcess, ProcessCommand
 from swarm_consensus.core.ros.processes.fork_server import ForkServer, server_for
 from swarm_consensus.core.ros.processes.forked import PRELOADED
+from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 
 pytestmark = pytest.mark.skipif(sys.platform != 'linux', reason='as on Linux alone')
 
@@ -117,7 +118,7 @@ def test_forked_program_dies_with_requester_not_with_server(program: str) -> Non
     with subprocess.Popen([sys.executable, '-c', code], stdout=subprocess.PIPE) as asker:
         assert asker.stdout is not None
         pid = json.loads(asker.stdout.readline())['pid']
-        left = os.pidfd_open(pid)
+        left = pidfd_open(pid)
         asker.kill()
     try:
         # A pidfd becomes readable when its process exits.
