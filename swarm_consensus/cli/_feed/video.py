@@ -193,10 +193,11 @@ class VideoWriter:
         with self._errors():
             self._stream = self._stream or self._add_stream(width, height)
             stream = self._stream
-            if (width + width % 2, height + height % 2) == (stream.width, stream.height):
+            size = stream.codec_context.width, stream.codec_context.height
+            if (width + width % 2, height + height % 2) == size:
                 rgb = np.pad(rgb, ((0, height % 2), (0, width % 2), (0, 0)), 'edge')
             else:
-                rgb = np.asarray(ImageOps.pad(Image.fromarray(rgb), (stream.width, stream.height)))
+                rgb = np.asarray(ImageOps.pad(Image.fromarray(rgb), size))
             frame = av.VideoFrame.from_ndarray(rgb, format='rgb24')
             self._pts = max(self._pts + 1, round(time_ns / SECOND / TIME_BASE))
             frame.pts = self._pts
@@ -213,13 +214,16 @@ class VideoWriter:
     def _add_stream(self, width: int, height: int) -> VideoStream:
         stream = self._container.add_stream(CODECS[self.path.suffix.lower()])
         assert isinstance(stream, VideoStream)
+        codec = stream.codec_context
         # Common players need yuv420p, which needs even sizes.
-        stream.width = width + width % 2
-        stream.height = height + height % 2
-        stream.pix_fmt = 'yuv420p'
-        stream.codec_context.time_base = TIME_BASE
-        stream.codec_context.max_b_frames = 0  # With irregular times they spoil the duration.
-        stream.codec_context.options = {'crf': '20', 'preset': 'veryfast'}
+        codec.width = width + width % 2
+        codec.height = height + height % 2
+        codec.pix_fmt = 'yuv420p'
+        codec.time_base = TIME_BASE
+        codec.max_b_frames = 0  # With irregular times they spoil the duration.
+        codec.options = {'crf': '20'}
+        if codec.name == 'libx264':
+            codec.options |= {'preset': 'veryfast'}
         return stream
 
     @contextmanager
