@@ -76,7 +76,7 @@ class Views:
             rows, columns = np.nonzero(shown == index)
             box = columns.min(), rows.min(), columns.max() + 1, rows.max() + 1
             side = min(box[2] - box[0], box[3] - box[1])
-            thing = things[index]
+            thing = things[int(index)]
             visible = counts[index] >= PIXELS_MIN and side >= SIDE_MIN
             self.boxes[number, slot] = box
             self.labels[number, slot] = LABELS.index(thing.label) if visible else IGNORED

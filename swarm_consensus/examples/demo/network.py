@@ -42,11 +42,13 @@ class Weights(NamedTuple):
 
     def activations(self, inputs: Floats) -> Floats:
         """Return the output of the hidden layer for inputs of shape (n, pixels)."""
-        return np.maximum(inputs @ self.hidden + self.hidden_bias, np.float32(0.0))
+        hidden: Floats = np.maximum(inputs @ self.hidden + self.hidden_bias, np.float32(0.0))
+        return hidden
 
     def logits(self, inputs: Floats) -> Floats:
         """Return the logits, shape (n, labels), for inputs of shape (n, pixels)."""
-        return self.activations(inputs) @ self.out + self.out_bias
+        logits: Floats = self.activations(inputs) @ self.out + self.out_bias
+        return logits
 
 
 class _Adam:

@@ -63,7 +63,9 @@ def _nearest(pixels: Pixels, placement: Placement) -> Items:
         return (first + centres.astype(np.intp)) // pixels.geometry.reduction
 
     rows = pixels.rows(nearest(placement.top, placement.rows, placement.to_rows))
-    return rows.take(nearest(placement.left, placement.columns, placement.to_columns), axis=1)
+    columns = nearest(placement.left, placement.columns, placement.to_columns)
+    resized: Items = rows.take(columns, axis=1)
+    return resized
 
 
 def _bilinear(pixels: Pixels, placement: Placement) -> Items:

@@ -26,7 +26,8 @@ def rotated(image: NDArray[Any], turns: int) -> NDArray[Any]:
         return image
     cv2 = opencv()
     code = (cv2.ROTATE_90_CLOCKWISE, cv2.ROTATE_180, cv2.ROTATE_90_COUNTERCLOCKWISE)[turns - 1]
-    return np.atleast_3d(cv2.rotate(image, code))
+    turned: NDArray[Any] = np.atleast_3d(cv2.rotate(image, code))
+    return turned
 
 
 def turned_size(rows: int, columns: int, turns: int) -> tuple[int, int]:

@@ -237,7 +237,8 @@ def from_scan(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> 
         return Measure(reading.distance, deviation, THICKNESS * reading.breadth, reading.hidden)
 
     def distance(seen: Sighting, near_side: Floats) -> Floats:
-        return np.where(seen.steep, np.nan, near_side / (1 - seen.near))
+        distances: Floats = np.where(seen.steep, np.nan, near_side / (1 - seen.near))
+        return distances
 
     return _locate(view, boxes, measure, distance, noise)
 

@@ -105,7 +105,7 @@ class PhotographRun:
         logits = np.zeros((*robots.shape, width))
         is_usable = np.zeros(len(things), bool)
         for index, thing in enumerate(self._progress(things, 'running the model')):
-            rows = self._logits(thing, [models[robot] for robot in robots[index]])
+            rows = self._logits(thing, [models[robot] for robot in robots[index].tolist()])
             for view, row in enumerate(rows):
                 logits[index, view, : len(row)] = row
             is_usable[index] = bool(rows)

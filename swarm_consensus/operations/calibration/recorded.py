@@ -115,7 +115,7 @@ def recorded_examples(
     if incomplete := [name for name in names if len(beliefs[name]) < views]:
         note(f'Skipped, as fewer than {views} robots saw them: {abridged(incomplete)}')
     teams = {
-        name: random.permutation(sorted(beliefs[name]))[:views]
+        name: random.permutation(sorted(beliefs[name]))[:views].tolist()
         for name in names
         if len(beliefs[name]) >= views
     }

@@ -65,6 +65,7 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
         (activity(work=OPEN), 'idle', 'waiting for a task'),
         (activity(work=MISSION), 'idle', 'idle'),
         (activity(work=LOADED), 'unavailable', 'has the load of a'),
+        (activity(work=LOADED, heard=False), 'unknown', 'not heard; has the load of a'),
         (activity(work=listed('waits_for_robot')), 'waiting', 'from the log'),
         (activity(work=listed('awaits_confirmation')), 'waiting', 'from the log'),
         (activity(work=listed('blocked')), 'unavailable', 'from the log'),

@@ -103,7 +103,7 @@ def pooled_probabilities(scores: Floats, correlation: float = 0.0) -> Floats:
     probabilities = means
     for _ in range(1 if correlation else ROUNDS):
         assumed = correlation or _correlation(scores, means, probabilities)
-        views = sides / design_effect(sides, assumed)
+        views = sides / design_effect(sides.astype(np.float64), assumed)
         odds = np.exp(base + views * evidence)
         probabilities = odds / (1.0 + odds.sum(axis=1, keepdims=True))
     for index, best in enumerate(probabilities.argmax(axis=1).tolist()):

@@ -49,7 +49,7 @@ def is_easily_reached(roadmap: Roadmap, locations: Sequence[Point]) -> Mask:
     matrix = csr_matrix((np.ones(is_wide.sum()), tuple(graph.edges[is_wide].T)), (count, count))
     _, pieces = connected_components(matrix, directed=False)
     sizes = np.bincount(pieces)
-    is_used = sizes >= min(_ROOM_WAYPOINTS, sizes.max())
+    is_used = sizes >= min(_ROOM_WAYPOINTS, int(sizes.max()))
     for point in locations:
         is_used[pieces[roadmap.entries(point)[:1]]] = True
     return np.asarray(is_used[pieces])

@@ -160,7 +160,7 @@ class FloorGrid:
     def hides(self, eyes: _Floats, points: _Floats) -> Mask:
         """Return which points [..., 2] are behind a wall; one in a wall may be on a shelf."""
         rays = points - eyes
-        longest_cells = np.abs(rays).max(initial=0.0) / self.resolution
+        longest_cells = float(np.abs(rays).max(initial=0.0)) / self.resolution
         # Each ray gets two samples for each cell, but no ray crosses more cells than the grid has.
         samples = int(2 * min(longest_cells, sum(self.walls.shape))) + 2
         shares = np.linspace(0.0, 1.0, samples)

@@ -118,7 +118,8 @@ class _Sums:
         )
         same = (self.likely[tracks] * found.beliefs).sum(axis=1) * self.likely.shape[1]
         worth = density + np.log(same) - math.log(self._settings.density)
-        return np.where(distance <= GATE, worth, -math.inf)
+        gated: Floats = np.where(distance <= GATE, worth, -math.inf)
+        return gated
 
 
 def totals(rows: Floats, groups: Integers, count: int) -> Floats:

@@ -301,7 +301,7 @@ def _presence(
             if name not in tracks.robots or tracks.robots.index(name) not in seen_by:
                 deniers[place] += 1
                 against[place] += denial.evidence * ODDS_STEP
-                looked[place] = max(looked[place], at_us)
+                looked[place] = max(int(looked[place]), at_us)
     ago = np.maximum(looked[groups] - tracks.seen_us, 0) / US
     left = PRESENT * np.exp(-ago / stays_s)
     odds = np.bincount(groups, np.log(left / (1.0 - left)), len(found))

@@ -187,6 +187,7 @@ class OpenTasks:
 
 def carried_over(values: NDArray[Any], origins: Origins, new: ArrayLike) -> NDArray[Any]:
     """Return per-task values (the last axis) for a changed field; `new` is for its new tasks."""
+    result: NDArray[Any]
     if values.shape[-1]:
         result = values.take(origins, axis=-1)
     else:
