@@ -219,7 +219,7 @@ lint:  ## ruff (rules and format), and mypy --strict on the source
 	@$(SET_UP) demo sim view test
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check --quiet .
-	@echo 'mypy: checking types; the first run takes about two minutes'
+	@echo 'mypy: checking types; the first run takes several minutes'
 	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) & trap "kill $$!" INT;) $(BIN)/mypy; status=$$?; wait; exit $$status
 
 generate:  ## write the files that are generated from declarations in the source

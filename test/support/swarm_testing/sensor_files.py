@@ -24,7 +24,7 @@ def write_video(
     """Write RGB images as H.264."""
     with av.open(str(path), 'w', options=options) as container:
         stream = container.add_stream('h264', rate=fps, options={'crf': '10'})
-        stream.height, stream.width = frames[0].shape[:2]
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
         if rotation:
             stream.set_display_rotation(rotation)
         for frame in frames:

@@ -89,7 +89,9 @@ def test_cyclone_receives_only_from_loopback(domain_id):
         f'participant = DomainParticipant({domain_id})\n'
         f'bind_domain({domain_id})\n'
     )
-    assert sockets_of(program, {'CYCLONEDDS_URI': cyclone.loopback({})}) == ['127.0.0.1', 'lo']
+    # Some builds send from a socket of their own, and others from those that receive.
+    sockets = sockets_of(program, {'CYCLONEDDS_URI': cyclone.loopback({})})
+    assert sockets in (['127.0.0.1', 'lo'], ['lo'])
 
 
 def test_sockets_are_bound_when_a_node_is_created(domain_id):
