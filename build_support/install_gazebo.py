@@ -10,22 +10,21 @@ import sys
 from swarm_consensus.simulation.gazebo import installation
 
 TOOLS = ('micromamba', 'mamba', 'conda', 'pixi')
-PACKAGES = (
-    *('gz-sim9', 'gz-transport14-python', 'gz-msgs11-python', 'mesalib'),
-    f'python={installation.PYTHON}',
-)
+SERVER = ('gz-sim9', 'mesalib')
+# In an environment of their own, because the server is built for fewer versions of Python.
+BINDINGS = ('gz-transport14-python', 'gz-msgs11-python', f'python={installation.PYTHON}')
 
 
-def install(tool: str, directory: Path) -> Path:
+def install(tool: str, directory: Path, packages: tuple[str, ...]) -> Path:
     """Create the environment in `directory`, showing progress, and return its prefix."""
     if tool == 'pixi':
         subprocess.run([tool, 'init', '--channel', 'conda-forge', directory], check=True)
         manifest = '--manifest-path', directory / 'pixi.toml'
-        subprocess.run([tool, 'add', *manifest, *PACKAGES], check=True)
+        subprocess.run([tool, 'add', *manifest, *packages], check=True)
         return directory / '.pixi' / 'envs' / 'default'
     channel = '--override-channels', '--channel', 'conda-forge'
     subprocess.run(
-        [tool, 'create', '--yes', '--prefix', directory, *channel, *PACKAGES], check=True
+        [tool, 'create', '--yes', '--prefix', directory, *channel, *packages], check=True
     )
     return directory
 
@@ -56,8 +55,12 @@ def main() -> int:
     link.unlink(missing_ok=True)
     if directory.exists():
         shutil.rmtree(directory)
+    directory.mkdir(parents=True)
     try:
-        link.symlink_to(install(tool, directory))
+        server = install(tool, directory / 'server', SERVER)
+        bindings = install(tool, directory / 'bindings', BINDINGS)
+        (server / installation.BINDINGS).symlink_to(bindings)
+        link.symlink_to(server)
     except subprocess.CalledProcessError:
         print(
             f'{tool} failed, see above. If it found no packages for Python {installation.PYTHON}, '

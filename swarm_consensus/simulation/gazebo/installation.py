@@ -22,6 +22,8 @@ from swarm_consensus.simulation.gazebo import sdf
 VARIABLE = 'SWARM_GAZEBO'
 # `make gazebo` installs into this directory of the checkout.
 LOCAL = Path(__file__).resolve().parents[3] / 'build' / 'gazebo'
+# There, this directory is a second environment with the bindings for our Python.
+BINDINGS = 'bindings'
 VERSION_MIN = 8  # Harmonic
 PYTHON = f'{sys.version_info.major}.{sys.version_info.minor}'
 # Runs in a child process, because a broken driver crashes the process that loads it.
@@ -72,7 +74,8 @@ class Gazebo:
     def bindings(self) -> Path | None:
         """The directory with the Python package `gz`, if it is built for this Python."""
         transport = modules(self.version)[0].replace('.', '/')
-        own = f'lib/python{PYTHON}/site-packages', 'lib/python3/dist-packages', 'lib/python'
+        packages = f'lib/python{PYTHON}/site-packages'
+        own = f'{BINDINGS}/{packages}', packages, 'lib/python3/dist-packages', 'lib/python'
         for directory in (*(self.prefix / each for each in own), *map(Path, sys.path)):
             if (directory / transport / f'_transport{EXTENSION_SUFFIXES[0]}').is_file():
                 return directory
