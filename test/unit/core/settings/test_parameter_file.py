@@ -75,8 +75,8 @@ def test_prepared_node_arguments_point_to_generated_files(tmp_path: Path) -> Non
     ]
     parameters = yaml.safe_load(prepared.parameter_file.read_text())
     assert parameters['/fleet/a/consensus_node']['ros__parameters']['robot'] == 'a'
-    profile = Path(prepared.environment['FASTDDS_DEFAULT_PROFILES_FILE'])
-    assert profile.read_text() == prepared.spec.files['FASTDDS_DEFAULT_PROFILES_FILE']
+    variable = middleware.profile_variables()[0]
+    assert Path(prepared.environment[variable]).read_text() == prepared.spec.files[variable]
 
 
 def test_tool_environment_matches_robot_network_settings(tmp_path: Path) -> None:
