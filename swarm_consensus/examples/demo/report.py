@@ -96,7 +96,7 @@ def plot(outcome: DemoOutcome, path: Path) -> None:
     values = np.array([share(c) for c in counts])
     bounds = np.array([wilson(c) for c in counts])
     # Rounding can put a bound on the wrong side of a share of exactly 0 or 1.
-    errors = np.maximum(0.0, np.stack([values - bounds[:, 0], bounds[:, 1] - values]))
+    errors = np.stack([values - bounds[:, 0], bounds[:, 1] - values]).clip(min=0.0)
     colors = ['#8da0cb'] * len(score.robots) + ['#a6a6a6', '#1b9e77']
     left.bar(names, values * 100, yerr=errors * 100, color=colors, capsize=3)
     left.set_ylim(0, 100)

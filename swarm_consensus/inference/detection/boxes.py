@@ -169,9 +169,9 @@ def suppress(
         labels = classes[left]
         best = left[np.searchsorted(labels, labels)]
         kept[best] = True
-        own = sides.take(left, axis=1)
-        other = sides.take(best, axis=1)
-        common = np.minimum(own[2:], other[2:]) - np.maximum(own[:2], other[:2])
+        own: Floats = sides.take(left, axis=1)
+        other: Floats = sides.take(best, axis=1)
+        common: Floats = np.minimum(own[2:], other[2:]) - np.maximum(own[:2], other[:2])
         wide, high = np.maximum(common, 0.0)
         shared = wide * high
         left = left[(left != best) & (shared <= overlap_max * (areas[left] + areas[best] - shared))]

@@ -323,9 +323,9 @@ def _neighbours(settings: AssociationSettings, tracks: Estimates) -> tuple[Integ
     near = (apart**2).sum(axis=1) <= reach[first] ** 2 + reach[second] ** 2
     near &= tracks.owners[first] != tracks.owners[second]
     # Deduplicate the pairs; their direction does not matter yet.
-    pairs = np.unique(
-        np.minimum(first[near], second[near]) * len(tracks) + np.maximum(first[near], second[near])
-    )
+    low: Integers = np.minimum(first[near], second[near])
+    high: Integers = np.maximum(first[near], second[near])
+    pairs = np.unique(low * len(tracks) + high)
     first, second = np.divmod(pairs, len(tracks))
     spread = tracks.covariances[first] + tracks.covariances[second]
     spread += 2.0 * settings.robot_error**2 * np.eye(3)
