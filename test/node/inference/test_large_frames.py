@@ -26,6 +26,7 @@ import os, signal, sys, time
 import rclpy
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import Image
+from swarm_consensus.core.ros.processes.hang_watch import process_activity
 rclpy.init()
 publisher = rclpy.create_node('camera').create_publisher(
     Image, '/robot_1/image', qos_profile_sensor_data
@@ -34,6 +35,9 @@ image = Image(height=720, width=1280, step=3840, encoding='rgb8', data=bytes(720
 while rclpy.ok():
     os.kill(int(sys.argv[1]), signal.SIGSTOP)
     try:
+        # On a busy machine, some threads go on reading for a while after the signal.
+        while set(process_activity(int(sys.argv[1])).states) - {'T', 'Z'}:
+            time.sleep(0.001)
         publisher.publish(image)
     finally:
         os.kill(int(sys.argv[1]), signal.SIGCONT)
