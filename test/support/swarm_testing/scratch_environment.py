@@ -18,9 +18,9 @@ def run(*command: object) -> str:
     return done.stdout
 
 
-def scratch_python(directory: Path, *requirements: str) -> Path:
+def scratch_python(directory: Path, *requirements: str, base: str = sys.executable) -> Path:
     """Create an environment with these packages from the index, and return its interpreter."""
     python = directory / 'bin' / 'python'
-    run(sys.executable, '-m', 'venv', '--without-pip', directory)
+    run(base, '-m', 'venv', '--without-pip', directory)
     run(sys.executable, '-m', 'pip', '--python', python, 'install', '--no-compile', *requirements)
     return python
