@@ -196,6 +196,7 @@ soak:  ## the tests marked soak, and many seeds of the simulations and random te
 	$(BIN)/swarm simulate --cameras --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --cameras --smallest-file --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
 	$(if $(IS_SHORT),exit $$status;) \
+	make test ROS=jazzy TESTS=test/package/test_arm.py PYTEST_ARGS='-m soak' || status=1; \
 	SEED_TIMES=$$((($(SEEDS) + 1999) / 2000)) \
 		$(BIN)/pytest -n auto --dist loadscope -m 'seeds and not download' test/unit test/simulation \
 			--ignore test/simulation/test_storm.py \
