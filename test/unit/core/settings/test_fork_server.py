@@ -22,7 +22,7 @@ from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 pytestmark = pytest.mark.skipif(sys.platform != 'linux', reason='as on Linux alone')
 
 PROGRAM = """
-import json, os, signal, sys
+import json, os, signal, sys, time
 from pathlib import Path
 sys.stdout.reconfigure(errors='backslashreplace')  # fails where it takes a pipe for a file
 print(json.dumps({
@@ -33,8 +33,8 @@ print(json.dumps({
     'ready': 'swarm_consensus.core.loop.robot' in sys.modules, 'input': sys.stdin.read(),
 }))
 print('last words', file=sys.stderr)
-if sys.argv[1] == 'wait':
-    signal.pause()
+while sys.argv[1] == 'wait':
+    time.sleep(0.05)  # signal.pause() would miss a signal that arrives just before it
 sys.exit(3)
 """
 
