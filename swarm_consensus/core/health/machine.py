@@ -136,6 +136,7 @@ def why_temporary(path: Path, mounts: Path = Path('/proc/self/mounts')) -> str:
     path = path.resolve()
     mount_point = '/'
     kind = ''
+    # psutil 5 would also query each mount point, and so wait for a network disk that is gone.
     try:
         lines = mounts.read_text(errors='surrogateescape').splitlines()
     except OSError:
