@@ -11,7 +11,7 @@ from swarm_consensus.simulation.gazebo import installation
 
 TOOLS = ('micromamba', 'mamba', 'conda', 'pixi')
 SERVER = ('gz-sim9', 'mesalib')
-# In an environment of their own, because the server is built for fewer versions of Python.
+# The bindings get a separate environment, because the server is built for fewer Python versions.
 BINDINGS = ('gz-transport14-python', 'gz-msgs11-python', f'python={installation.PYTHON}')
 
 

@@ -32,7 +32,7 @@ print(json.dumps([model.info.providers[0], model.info.fallback, model.run().toli
 
 @pytest.fixture(scope='module')
 def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """It has a robot's Python, since OpenVINO has no wheel for 3.14."""
+    """Create an environment on Python 3.12 or 3.11, since OpenVINO has no wheel for 3.14."""
     script = Path(__file__).parents[2] / 'build_support' / 'find_python.sh'
     base = run('env', 'PYTHON=', 'SWARM_CONSENSUS_ROS=jazzy', 'sh', script).strip()
     directory = tmp_path_factory.mktemp('openvino')

@@ -22,7 +22,7 @@ from swarm_consensus.simulation.gazebo import sdf
 VARIABLE = 'SWARM_GAZEBO'
 # `make gazebo` installs into this directory of the checkout.
 LOCAL = Path(__file__).resolve().parents[3] / 'build' / 'gazebo'
-# There, this directory is a second environment with the bindings for our Python.
+# Subdirectory of LOCAL with a second conda environment: the bindings for our Python version.
 BINDINGS = 'bindings'
 VERSION_MIN = 8  # Harmonic
 PYTHON = f'{sys.version_info.major}.{sys.version_info.minor}'

@@ -89,7 +89,7 @@ def test_cyclone_receives_only_from_loopback(domain_id):
         f'participant = DomainParticipant({domain_id})\n'
         f'bind_domain({domain_id})\n'
     )
-    # Some builds send from a socket of their own, and others from those that receive.
+    # Some builds of Cyclone DDS have a separate socket for sending, bound to 127.0.0.1.
     sockets = sockets_of(program, {'CYCLONEDDS_URI': cyclone.loopback({})})
     assert sockets in (['127.0.0.1', 'lo'], ['lo'])
 
