@@ -36,7 +36,8 @@ from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.site.shape import RobotShape, footprint_from, shape_from
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.labels import NOT_A_LABEL, distinct, read_label_file
+from swarm_consensus.inference.label_files import file_among, label_file_text, read_label_file
+from swarm_consensus.inference.labels import NOT_A_LABEL, distinct
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotUnreadableError
 from swarm_consensus.operations.setup.from_robot.survey import with_robot
 from swarm_consensus.operations.setup.model_settings import (
@@ -61,7 +62,6 @@ _ROBOTS = '3'
 _TIMEOUT_S = 15.0
 _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
-_LABELS_SUFFIXES = ('.txt', '.json', '.names')
 _LABELS_HINT = 'give the labels of the model with --labels, as a list or a file'
 _MODEL_OPTIONS = ('detector', 'detect', 'select', 'subject', 'labels', 'normalisation', 'topic')
 _SITE_OPTIONS = ('map', 'radius', 'footprint')
@@ -120,8 +120,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--subject', help=f'what the model decides (default: {SUBJECT})')
     parser.add_argument(
         '--labels',
-        help="labels of the model's outputs, comma-separated or in a .txt, .names or .json file "
-        '(default: its own)',
+        help="labels of the model's outputs, comma-separated or in a file, such as labels.txt or "
+        'data.yaml (default: its own)',
     )
     parser.add_argument(
         '--normalisation',
@@ -275,14 +275,20 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
 
 
 def _is_labels_file(given: str) -> bool:
-    return given.lower().endswith(_LABELS_SUFFIXES) and (',' not in given or os.path.isfile(given))
+    if ',' in given:
+        return os.path.isfile(os.path.expanduser(given))
+    return bool(file_among([given], Path()))
 
 
 def _labels(given: str) -> tuple[str, ...]:
     if _is_labels_file(given):
-        return tuple(read_label_file(Path(os.path.expanduser(given))))
+        path = resolve(given, Path()) if '://' in given else Path(os.path.expanduser(given))
+        return tuple(read_label_file(path))
     # The reader of the file drops invisible characters.
-    return _listed(normalize_text(given))
+    labels = _listed(normalize_text(given))
+    if file := file_among(labels, Path()):
+        raise ValueError(f'--labels has the file {file} in a list; give one file, or only labels')
+    return labels
 
 
 def _model_path(named: str, file: Path) -> Path | None:
@@ -441,7 +447,7 @@ def _write(new: NewSwarm, file: Path) -> tuple[NewSwarm, Swarm]:
             _create(file.parent / name, content, undo)
         new = _checked(new, file)
         if new.labels_file:
-            _create(file.parent / new.labels_file, '\n'.join(new.labels) + '\n', undo)
+            _create(file.parent / new.labels_file, label_file_text(new.labels), undo)
         key = _make_keys(parse_swarm(swarm_yaml(new), file), undo) if new.network else ''
         _create(file, swarm_yaml(new, key), undo)
         swarm = load_swarm(file)

@@ -27,7 +27,8 @@ from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.labels import distinct, read_label_file
+from swarm_consensus.inference.label_files import read_label_file
+from swarm_consensus.inference.labels import distinct
 from swarm_consensus.inference.manifest import DETECTIONS_NODE, INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
 from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS, INFERENCE_PARAMETERS

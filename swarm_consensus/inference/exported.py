@@ -12,7 +12,7 @@ from pathlib import Path
 
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.hub_files import hub_directory, with_files_beside
-from swarm_consensus.inference.labels import read_label_file
+from swarm_consensus.inference.label_files import read_label_file
 from swarm_consensus.inference.metadata import IMAGENET, Metadata, PixelRange, read_metadata
 from swarm_consensus.inference.shapes import Axis
 from swarm_consensus.inference.spec import Color, Layout, ModelTask, Spec

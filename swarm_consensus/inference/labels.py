@@ -1,61 +1,19 @@
-"""Label lists: file formats, duplicates, background classes and class selection."""
+"""Label lists: numbering, duplicates, background classes and class selection."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 import difflib
-import json
-from pathlib import Path
 import re
 from typing import Any
 
-from swarm_consensus.core.base.typed_text import decode_text, normalize_text
-from swarm_consensus.core.settings.swarm_paths import missing
 from swarm_consensus.inference.errors import ModelError
 
-FILE_BYTES_MAX = 1_000_000
 # Label of a class number that the model does not use.
 UNUSED = 'N/A'
 _BACKGROUND = re.compile(r'_*(background|bg|no[ _-]?object)_*|n/a|\?\?\?', re.IGNORECASE)
 NOT_A_LABEL = 'which is not a label of the model'
 _SHOWN_MAX = 10
-
-
-def read_label_file(path: Path) -> list[str]:
-    """
-    Return the labels of a text file with one label per line, or of a `.json` file.
-
-    :raises ValueError: the file is missing or invalid; the message says why.
-    """
-    if problem := missing(path):
-        raise ValueError(problem)
-    if path.stat().st_size > FILE_BYTES_MAX:
-        raise ValueError(
-            f'{path} has more than {FILE_BYTES_MAX} bytes, too many for a list of labels'
-        )
-    text = normalize_text(decode_text(path.read_bytes(), path))
-    if path.suffix.lower() == '.json':
-        return _json_labels(path, text)
-    labels = [line.strip() for line in text.rstrip().splitlines()]
-    if not labels:
-        raise ValueError(f'{path} is empty; it must have one label a line')
-    if '' in labels:
-        raise ValueError(f'line {labels.index("") + 1} of {path} is empty; each is a label')
-    return labels
-
-
-def _json_labels(path: Path, text: str) -> list[str]:
-    try:
-        content = json.loads(text)
-    except (ValueError, RecursionError) as error:
-        raise ValueError(f'{path} is invalid JSON: {error}') from None
-    labels = labels_of(content) or (config_labels(content) if isinstance(content, dict) else ())
-    if not labels:
-        raise ValueError(
-            f'{path} has no labels; expected a list, a mapping from 0, 1, ... to names, '
-            '`id2label` or `label_names`'
-        )
-    return list(labels)
 
 
 def config_labels(config: Mapping[str, Any]) -> tuple[str, ...]:

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from swarm_consensus.core.client.cli.arguments import Parser, seconds
 from swarm_consensus.core.client.cli.asking import add_robot_actions, ask, exit_code
 from swarm_consensus.core.client.cli.printing import escaped
-from swarm_consensus.inference.labels import read_label_file
+from swarm_consensus.inference.label_files import read_label_file
 from swarm_consensus.inference.pushed.offers import BUILDING_ENGINE, FILE_SETTINGS
 
 if TYPE_CHECKING:

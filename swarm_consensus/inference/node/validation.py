@@ -14,7 +14,7 @@ from typing import Any
 from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
-from swarm_consensus.inference.labels import read_label_file
+from swarm_consensus.inference.label_files import read_label_file
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.inference.subjects.questions import answered_subjects
 

@@ -1,6 +1,6 @@
 """Tests of label files."""
 
-from swarm_consensus.inference.labels import read_label_file
+from swarm_consensus.inference.label_files import read_label_file
 
 
 def test_the_case_of_the_json_suffix_is_ignored(tmp_path):
