@@ -792,7 +792,7 @@ inference:
   # Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
   # detector, or a classifier with `select`, may provide its own.
   #labels: []
-  # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
+  # Path of a label file, such as labels.txt or data.yaml, instead of `labels`.
   #labels_file: ""
   # Include the labels in each belief, and not only their hash. Can be changed while the node runs.
   #send_labels: true
@@ -1332,7 +1332,7 @@ subjects:
     # The possible answers, in the order of the models' outputs. Empty: the labels stored in the
     # subject's classifiers; without classifiers, only proposals decide the subject.
     labels: [stop, yield, go]
-    # Path of a text file with one label per line, or of a JSON file, instead of `labels`.
+    # Path of a label file, such as labels.txt or data.yaml, instead of `labels`.
     #labels_file: ""
     # Only in swarm.yaml, instead of `labels`: one or more labels of a detector. The answer is
     # `present` if the robots see such an object, and otherwise `absent`. It changes the defaults of

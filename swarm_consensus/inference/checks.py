@@ -27,7 +27,7 @@ from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.label_files import read_label_file
+from swarm_consensus.inference.label_files import file_among, read_label_file
 from swarm_consensus.inference.labels import distinct
 from swarm_consensus.inference.manifest import DETECTIONS_NODE, INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
@@ -113,7 +113,10 @@ def _walk(state: ReadingState, tree: Tree, path: str) -> Tree:
         return tree
     fields: list[YamlField] = []
     for field in tree:
-        if field.key != KEY or not isinstance(field.value, Text):
+        if field.key == 'labels' and (file := file_among(_words(field.value), state.folder)):
+            message = f'{path}.labels has "{file}", which names a file; write `{KEY}: {file}`'
+            state.note(field.line, message, f'{path}.labels')
+        elif field.key != KEY or not isinstance(field.value, Text):
             fields.append(replace(field, value=_walk(state, field.value, f'{path}.{field.key}')))
         elif not field.value.text:
             continue  # empty is the default and means no file
@@ -123,6 +126,11 @@ def _walk(state: ReadingState, tree: Tree, path: str) -> Tree:
         else:
             fields += _labels(state, field, field.value.text, path)
     return replace(tree, fields=tuple(fields))
+
+
+def _words(tree: Tree) -> list[str]:
+    items = tree.items if isinstance(tree, YamlList) else (tree,)
+    return [item.text for item in items if isinstance(item, Text)]
 
 
 def _labels(state: ReadingState, field: YamlField, name: str, path: str) -> list[YamlField]:

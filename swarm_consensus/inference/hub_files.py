@@ -79,10 +79,15 @@ def with_files_beside(metadata: Metadata, model: Path, task: ModelTask) -> Metad
     timm = 'pretrained_cfg' in config or {'architecture', 'input_size'} <= set(config)
     if labels or timm:
         count = config.get('num_classes') if timm else None
+        names = config.get('id2label')
+        # Gaps leave the number of outputs open: the classes may merely count from 1.
+        has_gaps = isinstance(names, dict) and 0 < len(names) < len(labels)
+        if labels and not has_gaps:
+            count = len(labels)
         metadata = replace(
             metadata,
             labels=labels,
-            class_count=len(labels) or (count if isinstance(count, int) else 0),
+            class_count=count if isinstance(count, int) else 0,
             activation=_ACTIVATIONS.get(str(config.get('model_type')), metadata.activation),
             sources=(*metadata.sources, CONFIG),
         )

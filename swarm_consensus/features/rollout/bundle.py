@@ -22,6 +22,7 @@ from swarm_consensus.features.rollout.protocol.values import (
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.exported import find_metadata
 from swarm_consensus.inference.hub_files import hub_directory
+from swarm_consensus.inference.label_files import looks_like_file
 from swarm_consensus.inference.labels import distinct
 from swarm_consensus.inference.model_files import read_graph_file, weights_path
 from swarm_consensus.inference.pushed.offers import file_settings
@@ -44,6 +45,8 @@ class ModelBundle:
         self._settings = json.dumps(file_settings(json.dumps(settings)), sort_keys=True)
         if not path.is_file():
             raise ValueError(f'{path} is not a file')
+        if len(labels) == 1 and looks_like_file(labels[0]):
+            raise ValueError(f'labels has {labels[0]!r}, which names a file: give the labels in it')
         try:
             graph = read_graph_file(path)
             weights = {name: weights_path(path, name) for name in graph.weight_files}

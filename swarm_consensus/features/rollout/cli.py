@@ -43,7 +43,7 @@ def add_arguments(parser: Parser) -> None:
     push.add_argument('name', metavar='NAME', help='the model')
     push.add_argument('onnx', type=Path, metavar='FILE', help='the new ONNX file')
     push.add_argument(
-        '--labels', type=Path, metavar='FILE', help='its labels, one per line or as JSON'
+        '--labels', type=Path, metavar='FILE', help='its labels, such as labels.txt or data.yaml'
     )
     push.add_argument(
         '--set',

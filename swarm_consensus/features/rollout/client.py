@@ -105,7 +105,10 @@ class RolloutMethods(ClientMethods):
         :param refuse_disagreement: refuse such a file, whatever the other arguments say.
         :param confirm: awaited with the warning about such a file; returns whether to adopt it.
         :raises ValueError: when awaited, if the file or a setting is invalid.
+        :raises TypeError: `labels` is one string, such as the name of a file.
         """
+        if isinstance(labels, str) and labels:
+            raise TypeError(f'labels is {labels!r}, but must be a list of labels')
         push = _Push(
             model=checked_text(model),
             path=Path(file),

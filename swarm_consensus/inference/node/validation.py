@@ -14,7 +14,7 @@ from typing import Any
 from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
-from swarm_consensus.inference.label_files import read_label_file
+from swarm_consensus.inference.label_files import looks_like_file, read_label_file
 from swarm_consensus.inference.spec import Spec, spec_from
 from swarm_consensus.inference.subjects.questions import answered_subjects
 
@@ -61,7 +61,10 @@ def validate_inference(values: Mapping[str, Any]) -> Spec:
 def _labels_from(values: Mapping[str, Any]) -> list[str]:
     file = values['labels_file']
     if not file:
-        return list(values['labels'])
+        labels = list(values['labels'])
+        if len(labels) == 1 and looks_like_file(labels[0]):
+            raise ValueError(f'labels has {labels[0]!r}, which names a file: use labels_file')
+        return labels
     if values['labels']:
         raise ValueError('labels and labels_file are both set: leave one of them out')
     try:

@@ -67,6 +67,17 @@ def test_generated_swarm_file_loads_without_the_model_file(monkeypatch: pytest.M
     assert load_swarm('swarm.yaml', robots=[]).subjects['thing']['labels'] == list('abcd')
 
 
+def test_any_file_gives_labels_and_their_numbers_stay(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(init, '_LABELS_INLINE_MAX', 3)
+    Path('classes').write_text('["0 a", "1 b", "2 c", "3 d"]')
+    options = ['--model', 'objects.onnx', '--normalisation', 'unit', '--labels']
+    assert main(['init', *options, 'classes']) == 0
+    assert load_swarm('swarm.yaml').subjects['thing']['labels'] == ['0 a', '1 b', '2 c', '3 d']
+    # A list that counts from 1 has one class too many, and is not shifted.
+    Path('classes').write_text('1 a\n2 b\n3 c\n4 d\n')
+    assert main(['init', 'shifted', *options, 'classes']) == 2
+
+
 def test_questions_are_repeated_until_the_answer_is_valid(monkeypatch: pytest.MonkeyPatch) -> None:
     answers = ['my team', 'red', 'a,b,c', 'maybe', 'Y', '', 'objects.onnx', 'kind', 'a,b,c,d']
     monkeypatch.setattr(
@@ -98,6 +109,7 @@ def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> 
         (['--model', 'objects.onnx'], '--labels'),
         (['--model', 'objects.onnx', '--labels', 'a,b'], 'labels has 2 entries'),
         (['--model', 'objects.onnx', '--labels', 'missing.txt'], 'there is no file'),
+        (['--model', 'objects.onnx', '--labels', 'data.yaml'], 'there is no file'),
         (['--normalisation', 'unit'], 'needs --model'),
         ([*CLASSIFIER, '--detector'], 'looks like a classifier'),
         ([*DETECTOR[:2], '--subject', 'kind'], 'leave out --subject'),

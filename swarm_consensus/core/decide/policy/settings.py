@@ -139,7 +139,7 @@ SUBJECT_PARAMETERS = SubjectSettings.parameters()
 LABELS_FILE = Parameter(
     'labels_file',
     '',
-    'Path of a text file with one label per line, or of a JSON file, instead of `labels`.',
+    'Path of a label file, such as labels.txt or data.yaml, instead of `labels`.',
     file=True,
     tier='main',
 )

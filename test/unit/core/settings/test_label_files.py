@@ -47,7 +47,7 @@ def test_invisible_characters_in_labels_file_are_dropped(tmp_path):
     [
         (None, 'subjects.sign.labels_file is "names.txt", but there is no file'),
         (b'', 'names.txt is empty; it must have one label a line'),
-        (b'a\n\nb\n', 'but line 2 of'),
+        (b'a\n\nb\n', 'names.txt has nothing in line 2'),
         ('no\nstöp'.encode('cp1252'), 'names.txt:2: not UTF-8 text; save the file as UTF-8'),
         ('no\nstop'.encode('utf-16-le'), 'names.txt:1: not UTF-8 text'),
     ],
@@ -64,6 +64,16 @@ def test_labels_and_labels_file_are_mutually_exclusive(tmp_path):
     text = SWARM.replace('level: fused', 'labels: [a, b]')
     with pytest.raises(SwarmFileError, match='has `labels` and `labels_file`; leave one'):
         read(tmp_path, b'a\nb\n', text)
+
+
+@pytest.mark.parametrize('given', ['data.yaml', '[data.yaml]', '[names]', '[other, names.txt]'])
+def test_the_name_of_a_file_is_not_a_label(tmp_path, given):
+    (tmp_path / 'names').touch()
+    text = SWARM.replace('    labels_file: names.txt', f'    labels: {given}')
+    with pytest.raises(SwarmFileError) as caught:
+        read(tmp_path, b'a\nb\n', text)
+    (problem,) = caught.value.problems
+    assert problem.line == 8 and 'which names a file; write `labels_file: ' in problem.message
 
 
 def test_duplicate_labels_get_class_number_suffix(tmp_path):

@@ -37,6 +37,11 @@ def read(path):
     return bundle, bundle.describe(list(bundle.blobs()))
 
 
+def test_the_name_of_a_file_is_not_pushed_as_a_label(single):
+    with pytest.raises(ValueError, match="labels has 'data.yaml', which names a file"):
+        ModelBundle(single, ['data.yaml'], {}, detects=True)
+
+
 def upload(bundle, store):
     for data, leaves in bundle.uploads():
         for start in range(0, len(data), CHUNK_BYTES):
