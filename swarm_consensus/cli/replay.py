@@ -10,6 +10,7 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._feed.formats import format_of
+from swarm_consensus.cli._feed.signatures import is_mcap
 from swarm_consensus.core.client.cli.arguments import file_name
 from swarm_consensus.core.client.cli.printing import escaped
 from swarm_consensus.core.ros.processes.installation import install_command
@@ -131,7 +132,8 @@ def _files(paths: Sequence[Path]) -> Iterator[Path]:
 
 def _refuse_sensor_data(path: Path) -> None:
     """Raise ValueError for `swarm feed` input, except MCAP files, which differ only in content."""
-    found = format_of(path) if path.exists() and path.suffix.lower() != '.mcap' else None
+    may_be_journal = path.suffix.lower() == '.mcap' or is_mcap(path)
+    found = format_of(path) if path.exists() and not may_be_journal else None
     if found is not None:
         raise ValueError(
             f'{path}: this is {found.value}, not the recording of a robot. To play it into robots, '

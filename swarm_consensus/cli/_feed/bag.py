@@ -19,7 +19,8 @@ from mcap.reader import NonSeekingReader, SeekingReader
 import yaml
 import zstandard
 
-MCAP_MAGIC = b'\x89MCAP0\r\n'
+from swarm_consensus.cli._feed.signatures import MCAP_MAGIC, is_mcap
+
 ZSTD_MAGIC = b'\x28\xb5\x2f\xfd'
 
 # The name of a topic and its type.
@@ -67,7 +68,7 @@ def open_bag(path: Path) -> Iterator[BagReader]:
                 with file.open('rb') as source, unpacked.open('wb') as target:
                     zstandard.ZstdDecompressor().copy_stream(source, target)
                 file = unpacked
-            files.append(_Mcap(file) if _begins_with(file, MCAP_MAGIC) else _Sqlite(file))
+            files.append(_Mcap(file) if is_mcap(file) else _Sqlite(file))
         yield BagReader(files)
 
 

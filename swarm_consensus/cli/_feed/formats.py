@@ -6,6 +6,7 @@ from enum import Enum
 from importlib.util import find_spec
 from pathlib import Path
 
+from swarm_consensus.cli._feed.signatures import is_ros1_bag, is_rosbag2
 from swarm_consensus.cli._feed.source import FeedError, FeedSource
 from swarm_consensus.core.ros.processes.installation import install_command
 
@@ -27,10 +28,14 @@ def format_of(path: Path) -> Format | None:
     """Guess the format from a path's name or contents; return None if it is unknown."""
     if path.is_char_device():
         return Format.WEBCAM
-    if path.name.lower().endswith(RECORDING_SUFFIXES) or (path / 'metadata.yaml').is_file():
+    if is_rosbag2(path):
         return Format.RECORDING
     if image_files(path):
         return Format.IMAGES
+    # A damaged or compressed recording is known only by its name.
+    is_named = path.name.lower().endswith(RECORDING_SUFFIXES) and not path.is_dir()
+    if is_named or (path / 'metadata.yaml').is_file():
+        return Format.RECORDING
     return Format.VIDEO if path.suffix.lower() in VIDEO_SUFFIXES else None
 
 
@@ -59,16 +64,17 @@ def open_source(path: Path, fps: float) -> FeedSource:
     """
     try:
         found = format_of(path)
+        is_ros1 = is_ros1_bag(path)
     except OSError as error:
         raise FeedError(f'{path} cannot be read: {error.strerror}') from error
     if not path.exists():
         raise FeedError(f'{path}: no such file or directory')
-    if path.suffix.lower() == '.bag':
+    if is_ros1:
         raise FeedError(
             f'{path} is a ROS 1 bag; convert it first: rosbags-convert --src {path} --dst DIRECTORY'
             + ('' if find_spec('rosbags') else f', after {install_command("rosbags")}')
         )
-    if found is Format.RECORDING:
+    if found is Format.RECORDING or (path.suffix.lower() == '.bag' and path.is_file()):
         require('mcap', 'reading a recording')
         from swarm_consensus.cli._feed.recording import Recording
 

@@ -161,6 +161,36 @@ def test_a_recording_offers_its_sensor_topics(tmp_path, mcap):
         assert len(played(path)) == 5
 
 
+@pytest.mark.parametrize('mcap', [True, False], ids=['mcap', 'sqlite'])
+def test_a_recording_is_known_by_its_content(tmp_path, mcap):
+    bag = write_bag(tmp_path / 'images.bag', [('/scan', LOGGED_NS, LaserScan())], mcap)
+    PIL.Image.fromarray(gray(0)).save(bag / 'preview.png')
+    assert [item.stream for item in played(bag)] == ['/scan']
+    file = next(bag.glob('*.mcap' if mcap else '*.db3'))
+    for name in ('run.bag', 'run', 'run.mp4'):
+        file = file.rename(tmp_path / name)
+        assert [item.stream for item in played(file)] == ['/scan']
+
+
+@pytest.mark.parametrize('name', ['photos.bag', 'photos.mcap'])
+def test_a_directory_of_images_is_known_by_its_content(tmp_path, name):
+    (tmp_path / name).mkdir()
+    (tmp_path / name / 'metadata.yaml').write_text('camera: front')
+    PIL.Image.fromarray(gray(7)).save(tmp_path / name / '1.png')
+    assert [pixels(item.message).mean() for item in played(tmp_path / name)] == [7]
+
+
+def test_a_topic_is_played_beyond_the_end_of_the_one_that_sets_the_pace(tmp_path):
+    times = {'/r1/scan': 1, '/r2/scan': 3}
+    messages = [
+        (topic, LOGGED_NS + second * SECOND, LaserScan())
+        for topic, count in times.items()
+        for second in range(count)
+    ]
+    items = played(write_bag(tmp_path / 'bag', messages))
+    assert [item.time_ns // SECOND for item in items if item.stream == '/r2/scan'] == [0, 1, 2]
+
+
 def test_an_mcap_file_of_another_library_is_read(tmp_path):
     definition = (
         'int32 sec\nuint32 nanosec\nstring frame_id\nstring format\nuint8[] data'  # as its bytes
@@ -291,11 +321,13 @@ def test_unplayable_source_gives_a_clear_error(tmp_path, bag):
         'x.mp4': 'cannot be read as a video',
         'x.mcap': 'is damaged or not a ROS 2 recording',
         'x.db3': 'is damaged or not a ROS 2 recording',
-        'x.bag': 'is a ROS 1 bag; convert it first',
-        'y.BAG': 'is a ROS 1 bag; convert it first',
+        'x.BAG': 'is damaged or not a ROS 2 recording',
     }.items():
         (tmp_path / name).write_bytes(b'x' * 100)
         assert f'{name} {expected}' in error_of(tmp_path / name)
+    for name in ('old.bag', 'old.bag.active'):
+        (tmp_path / name).write_bytes(b'#ROSBAG V2.0\n')
+        assert f'{name} is a ROS 1 bag; convert it first' in error_of(tmp_path / name)
     assert 'no topic /image to play; it has /scan (scans)' in error_of(bag, '--topic', '/image')
     chatter = write_bag(tmp_path / 'chatter', [('/chatter', LOGGED_NS, String())])
     assert 'no sensor data that can be played; its topics are: /chatter' in error_of(chatter)
