@@ -141,7 +141,7 @@ def _feed(arguments: argparse.Namespace) -> None:
             _say(f'{route.stream.name} -> {route.topic}')
         for warning in planned.warnings:
             _warn(warning)
-        player = FeedPlayer(session, planned, arguments.rate, arguments.timeout)
+        player = FeedPlayer(session, planned, arguments.rate, arguments.timeout, _warn)
         every_frame = arguments.every_frame or arguments.output is not None
         if every_frame and not player.results:
             raise FeedError('--output and --every-frame need a detector; the robots only classify')
@@ -154,6 +154,8 @@ def _feed(arguments: argparse.Namespace) -> None:
         if arguments.loop:
             _say('repeating until Ctrl-C')
             _play(player, source, every_frame, repeat=True)
+    if player.failures:
+        raise FeedError('\n'.join(player.failures.values()))
 
 
 def _open_videos(
@@ -223,7 +225,8 @@ def _report(player: FeedPlayer, every_frame: bool) -> None:
                 f'{each.consumer.node} dropped {each.dropped} images as dark, covered, saturated '
                 'or frozen (blind_camera: drop)'
             )
-    skipped = (each.sent - each.answered - each.dropped for each in player.results)
+    working = (each for each in player.results if each.consumer.node not in player.failures)
+    skipped = (each.sent - each.answered - each.dropped for each in working)
     if not every_frame and any(count > 1 for count in skipped):
         _say('to skip no image, use --every-frame or a lower --rate')
     for stage, problem in player.problems.items():

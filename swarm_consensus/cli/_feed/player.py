@@ -4,11 +4,15 @@ Publishes the messages of a source on the topics of the robots.
 One linear function shifts all stamps of a recording to the present, so images, depth and transforms
 stay synchronized. This also holds when the player waits for a slow detector; the stamps then fall
 behind the clock.
+
+A node that ends or fails does not stop the others from being fed. Its topics are still published,
+so it takes part again after a restart.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 import time
 
 from diagnostic_msgs.msg import DiagnosticArray
@@ -43,16 +47,26 @@ class FeedPlayer:
 
     :param rate: speed relative to real time.
     :param timeout_s: how long a robot may take to subscribe, or to answer an image.
+    :param warn: told of each node that ends or fails while others are still fed.
+    :ivar failures: the first failure of each of those nodes.
     :ivar results: results of each detector.
     :ivar messages: number of messages played.
     :ivar problems: the newest warning or error of each stage of the robots' perception.
     """
 
-    def __init__(self, session: Session, plan: FeedPlan, rate: float, timeout_s: float) -> None:
+    def __init__(
+        self,
+        session: Session,
+        plan: FeedPlan,
+        rate: float,
+        timeout_s: float,
+        warn: Callable[[str], None],
+    ) -> None:
         self._session = session
         self._plan = plan
         self._rate = rate
         self._timeout_s = timeout_s
+        self._warn = warn
         node = session.node
         self._publishers = {
             route.topic: node.create_publisher(
@@ -62,18 +76,22 @@ class FeedPlayer:
         }
         self.results = [Results(session, each) for each in plan.consumers if each.detections]
         self.problems: dict[str, str] = {}
+        self.failures: dict[str, str] = {}
         self.messages = 0
         node.create_subscription(
             DiagnosticArray, '/diagnostics', self._on_diagnostics, DIAGNOSTICS_QOS
         )
 
     def connect(self) -> None:
-        """Wait until the robots subscribe; raises FeedError."""
+        """Wait until the robots subscribe; raises FeedError if none does."""
         self._session.wait(SUBSCRIBE_S)
         for consumer in self._plan.consumers:
-            for wanted in (consumer.sensor, *consumer.others):
-                if wanted.needed and wanted.topic in self._publishers:
-                    self._wait_for_subscription(consumer, wanted)
+            try:
+                for wanted in (consumer.sensor, *consumer.others):
+                    if wanted.needed and wanted.topic in self._publishers:
+                        self._wait_for_subscription(consumer, wanted)
+            except FeedError as error:
+                self._continue_without(consumer, error)
 
     def play(
         self, source: FeedSource, every_frame: bool, progress: Callable[[SourceMessage], None]
@@ -84,7 +102,7 @@ class FeedPlayer:
         :param every_frame: publish an image only after the detectors have answered the previous
             one.
         :param progress: called after each message.
-        :raises FeedError: the source is damaged, or a detector does not answer.
+        :raises FeedError: the source is damaged, or the last working node does not answer.
         """
         routes: dict[str, list[Route]] = {}
         for route in self._plan.routes:
@@ -122,7 +140,10 @@ class FeedPlayer:
         def subscribed() -> bool:
             return bool(self._publishers[wanted.topic].get_subscription_count())
 
-        if not self._session.wait(self._timeout_s, subscribed):
+        self._session.wait(self._timeout_s, lambda: subscribed() or self._has_ended(consumer))
+        if self._has_ended(consumer):
+            raise FeedError(f'{consumer.node} has ended')
+        if not subscribed():
             raise FeedError(f'{consumer.node} does not subscribe to {wanted.topic}')
 
     def _wait_until(self, start_s: float, time_ns: int) -> None:
@@ -130,7 +151,35 @@ class FeedPlayer:
 
     def _wait_for(self, detectors: list[Results]) -> None:
         for each in detectors:
-            each.wait(self._publishers[each.consumer.sensor.topic].publish, self._timeout_s)
+            if each.is_lost:
+                continue
+            resend = self._publishers[each.consumer.sensor.topic].publish
+            try:
+                each.wait(resend, self._timeout_s, partial(self._has_ended, each.consumer))
+            except FeedError as error:
+                self._continue_without(each.consumer, error)
+            else:
+                each.write_frame()
+
+    def _has_ended(self, consumer: FeedTarget) -> bool:
+        """Return whether a node is gone; the last one gets the whole timeout to restart."""
+        return not self._session.has_node(consumer.node) and self._has_others(consumer)
+
+    def _has_others(self, consumer: FeedTarget) -> bool:
+        """Return whether another node still takes what is played."""
+        lost = [each.consumer for each in self.results if each.is_lost]
+        others = (each for each in self._plan.consumers if each != consumer and each not in lost)
+        return any(self._session.has_node(each.node) for each in others)
+
+    def _continue_without(self, consumer: FeedTarget, error: FeedError) -> None:
+        """Stop waiting for a node, or raise its error if no other one is left."""
+        if not self._has_others(consumer):
+            raise error
+        self._warn(f'{error}; feeding the others')
+        self.failures.setdefault(consumer.node, str(error))
+        for each in self.results:
+            if each.consumer == consumer:
+                each.is_lost = True
 
     def _restamp(self, item: SourceMessage, start_ns: int) -> None:
         for header in headers(item.message):

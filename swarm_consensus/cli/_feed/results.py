@@ -42,7 +42,8 @@ class Results:
     :ivar dropped: number of images that the detector dropped as blind.
     :ivar labels: for each label, the number of images in which it was found.
     :ivar newest: summary of the newest result.
-    :ivar writer: receives each image that `wait` completes, with its boxes drawn.
+    :ivar is_lost: whether the player no longer waits for the detector; its next result ends this.
+    :ivar writer: receives each image that `write_frame` completes, with its boxes drawn.
     """
 
     def __init__(self, session: Session, consumer: FeedTarget) -> None:
@@ -52,11 +53,12 @@ class Results:
         self.dropped = 0
         self.labels: Counter[str] = Counter()
         self.newest = ''
+        self.is_lost = False
         self.writer: VideoWriter | None = None
         self._session = session
         # Used as an ordered set of stamps.
         self._unanswered: dict[int, None] = {}
-        # The latest image and its source time, kept until `wait` returns, and its result.
+        # The latest image and its source time, kept until `write_frame`, and its result.
         self._pending: tuple[Any, int] | None = None
         self._answer: Detection2DArray | None = None
         self._sent_s = 0.0
@@ -85,17 +87,22 @@ class Results:
         """Store the detector's diagnostic status."""
         self._status = status
 
-    def wait(self, resend: Callable[[Any], None], timeout_s: float) -> None:
+    def wait(
+        self, resend: Callable[[Any], None], timeout_s: float, has_ended: Callable[[], bool]
+    ) -> None:
         """
         Wait for the result of the latest image, and resend the image if it seems lost.
 
-        :raises FeedError: the detector rejects the image, or does not answer in time.
+        :param has_ended: returns whether to give up on the detector before the timeout.
+        :raises FeedError: the detector ends, rejects the image, or does not answer in time.
         """
         if self._pending is None:
             return
-        image, time_ns = self._pending
+        image, _ = self._pending
         deadline_s = time.monotonic() + timeout_s
         while self._answer is None:
+            if has_ended():
+                raise FeedError(f'{self.consumer.node} has ended')
             left_s = deadline_s - time.monotonic()
             if left_s <= 0.0 or self._rejects():
                 within = '' if self._rejects() else f' within {timeout_s:g} s (--timeout)'
@@ -105,9 +112,17 @@ class Results:
                     f'{self.consumer.sensor.topic}{within}{reason}'
                 )
             patience_s = min(left_s, max(RESEND_S, RESEND_FACTOR * self._slowest_s))
-            if not self._session.wait(patience_s, lambda: self._answer or self._rejects()):
+            if not self._session.wait(
+                patience_s, lambda: self._answer or self._rejects() or has_ended()
+            ):
                 self._resent_ns = stamp_to_ns(image.header.stamp)
                 resend(image)
+
+    def write_frame(self) -> None:
+        """Complete the image that `wait` has waited for, and write it with its boxes."""
+        if self._pending is None or self._answer is None:
+            return
+        image, time_ns = self._pending
         self._pending = None
         if self.writer is not None:
             self.writer.write(self._drawn(image, self._answer), time_ns)
@@ -123,6 +138,7 @@ class Results:
             return
         del self._unanswered[stamp_ns]
         self.dropped += 1
+        self.is_lost = False
         self._is_blind = True
         if self._is_pending(stamp_ns):
             self._answer = Detection2DArray(header=header)
@@ -137,6 +153,7 @@ class Results:
         del self._unanswered[stamp_ns]
         labels, scores = _labels_and_scores(message)
         self.answered += 1
+        self.is_lost = False
         self._is_blind = False
         self.labels.update(dict.fromkeys(labels, 1))
         self.newest = summary(labels, scores)

@@ -44,6 +44,10 @@ CALL_S = 3.0
 CALLS_MAX = 10
 
 
+class _NodeEndedError(Exception):
+    """A node left the graph while it was examined."""
+
+
 def find_consumers(
     session: Session, robots: Sequence[str], wait_s: float, warn: Callable[[str], None]
 ) -> list[FeedTarget]:
@@ -60,14 +64,20 @@ def find_consumers(
     changed_s = start_s
     while True:
         nodes = session.node.get_node_names_and_namespaces()
-        for name, namespace in nodes:
-            if (name, namespace) not in found and _is_inference(session.node, name, namespace):
-                found[name, namespace] = _consumer(session, name, namespace)
-                changed_s = time.monotonic()
-        running = {each.robot: namespace for (_, namespace), each in found.items() if each}
-        for robot, namespace in running.items():
-            if not robots and robot not in members and (CONSENSUS_NODE, namespace) in nodes:
-                members |= {robot, *_swarm_of(session, namespace)}
+        found = {node: each for node, each in found.items() if node in nodes}
+        try:
+            for name, namespace in nodes:
+                if (name, namespace) not in found and _is_inference(session.node, name, namespace):
+                    found[name, namespace] = _consumer(session, name, namespace)
+                    changed_s = time.monotonic()
+            running = {each.robot: namespace for (_, namespace), each in found.items() if each}
+            for robot, namespace in running.items():
+                if not robots and robot not in members and (CONSENSUS_NODE, namespace) in nodes:
+                    members |= {robot, *_swarm_of(session, namespace)}
+        except _NodeEndedError:
+            # Look at the graph again; the robot is then reported like one that never ran.
+            session.wait(LOOK_S)
+            continue
         missing = [robot for robot in robots if robot not in running]
         is_late = time.monotonic() - start_s >= wait_s
         # Discovery can pause for seconds, so silence alone does not show that it is complete.
@@ -95,8 +105,8 @@ def find_consumers(
 
 def _swarm_of(session: Session, namespace: str) -> Collection[str]:
     """Return the names of all robots, as the consensus_node in this namespace lists them."""
-    service = f'{namespace.rstrip("/")}/{CONSENSUS_NODE}/get_parameters'
-    values = _call(session, GetParameters, service, names=['robots']).values
+    node = f'{namespace.rstrip("/")}/{CONSENSUS_NODE}'
+    values = _call(session, GetParameters, node, 'get_parameters', names=['robots']).values
     return [name for value in values for name in value.string_array_value]
 
 
@@ -141,7 +151,7 @@ def _consumer(session: Session, name: str, namespace: str) -> FeedTarget | None:
         taken = session.node.get_subscriber_names_and_types_by_node(name, namespace)
         published = session.node.get_publisher_names_and_types_by_node(name, namespace)
     except NodeNameNonExistentError:
-        raise FeedError(f'{base}/{name} has ended') from None
+        raise _NodeEndedError from None
 
     def in_graph(topics: Sequence[tuple[str, Sequence[str]]], kind: str, usual: str) -> str:
         """Return the default name of a topic, or its remapped name."""
@@ -177,12 +187,13 @@ def _consumer(session: Session, name: str, namespace: str) -> FeedTarget | None:
 
 
 def _parameters(session: Session, node: str) -> dict[str, Any]:
-    names = _call(session, ListParameters, f'{node}/list_parameters').result.names
-    values = _call(session, GetParameters, f'{node}/get_parameters', names=names).values
+    names = _call(session, ListParameters, node, 'list_parameters').result.names
+    values = _call(session, GetParameters, node, 'get_parameters', names=names).values
     return dict(zip(names, map(parameter_value_to_python, values), strict=True))
 
 
-def _call(session: Session, kind: Any, service: str, **fields: Any) -> Any:
+def _call(session: Session, kind: Any, node: str, name: str, **fields: Any) -> Any:
+    service = f'{node}/{name}'
     # The client lives as long as the node. A first response may be lost during discovery.
     client = session.node.create_client(kind, service)
     for _ in range(CALLS_MAX):
@@ -190,4 +201,6 @@ def _call(session: Session, kind: Any, service: str, **fields: Any) -> Any:
             future = client.call_async(kind.Request(**fields))
             if session.wait(CALL_S, future.done):
                 return future.result()
+        if not session.has_node(node):
+            raise _NodeEndedError
     raise FeedError(f'no response from {service}')

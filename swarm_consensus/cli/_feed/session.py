@@ -40,6 +40,11 @@ class Session:
         destroy_last_node(self.node)
         self._context.try_shutdown()
 
+    def has_node(self, name: str) -> bool:
+        """Return whether a node is in the graph; a killed one stays until its DDS lease expires."""
+        namespace, _, short = name.rpartition('/')
+        return (short, namespace or '/') in self.node.get_node_names_and_namespaces()
+
     def wait(self, timeout_s: float, until: Callable[[], object] = lambda: False) -> bool:
         """Run callbacks, at least once; return whether `until` became true before the timeout."""
         deadline_s = time.monotonic() + timeout_s

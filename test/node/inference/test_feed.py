@@ -28,7 +28,7 @@ from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.readme import readme_command
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 from tf2_msgs.msg import TFMessage
-from vision_msgs.msg import Detection3DArray
+from vision_msgs.msg import Detection2DArray, Detection3DArray
 
 from swarm_consensus.cli._feed import results
 from swarm_consensus.cli._feed.messages import converted, image_message
@@ -246,3 +246,22 @@ def test_feed_waits_for_a_robot_that_is_discovered_late_and_names_one_that_is_no
         os.kill(late, signal.SIGCONT)
     assert feeding.wait() == 0
     assert '/r2/image' in feeding.output and 'not fed' not in feeding.output
+
+
+def test_feed_continues_with_the_other_robots_when_one_ends(processes, tmp_path):
+    start_swarm(processes, tmp_path, 'blind_camera: ignore')
+    # The supervisor of one `swarm up` would restart the node.
+    other = tmp_path / 'other.yaml'
+    other.write_text((tmp_path / 'swarm.yaml').read_text().replace('fed', 'b').replace('r1', 'r0'))
+    ending = processes.start([*COMMAND, 'up', str(other)], 'swarm up other')
+    frames = [np.zeros((SIZE, SIZE, 3), np.uint8)] * 5
+    video = str(write_video(tmp_path / 'in.mp4', frames, fps=20))
+    words = ['feed', video, '--robots', 'r0,r1', '--every-frame', '--loop', *PATIENT]
+    feeding = processes.start([*COMMAND, *words], 'swarm feed')
+    feeding.wait_for_output('repeating until Ctrl-C')
+    ending.interrupt()
+    feeding.wait_for_output('/r0/inference_node has ended; feeding the others')
+    with NodeProbe('/') as probe:
+        found = probe.collect(Detection2DArray, '/r1/detections')
+        probe.wait_for(lambda: len(found) > 2 * len(frames))
+    assert feeding.interrupt() == 130
