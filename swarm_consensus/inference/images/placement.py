@@ -23,6 +23,8 @@ class Placement:
     :param top: top of the image region; `left`, `rows` and `columns` complete it.
     :param to_top: top of the input region; `to_left`, `to_rows` and `to_columns` complete it.
     :param turns: clockwise quarter turns after resizing. The other fields apply before them.
+    :param factor: the scale by which the network was trained to place its boxes, if that is not
+        the one between the two regions; otherwise 0.
     """
 
     top: int
@@ -34,6 +36,7 @@ class Placement:
     to_rows: int
     to_columns: int
     turns: int = 0
+    factor: float = 0.0
 
     @property
     def box(self) -> Box:
@@ -51,8 +54,8 @@ class Placement:
         """Map boxes [n, 4] from the input to the image, and clip them to its region."""
         top, left, rows, columns = self.target
         corners = boxes_before_turns(corners - (left, top, left, top), rows, columns, self.turns)
-        across = self.columns / self.to_columns
-        down = self.rows / self.to_rows
+        across = 1 / self.factor if self.factor else self.columns / self.to_columns
+        down = 1 / self.factor if self.factor else self.rows / self.to_rows
         corners *= (across, down, across, down)
         corners[:, 0::2] = np.clip(corners[:, 0::2], 0, self.columns) + self.left
         corners[:, 1::2] = np.clip(corners[:, 1::2], 0, self.rows) + self.top
@@ -70,11 +73,14 @@ def place(spec: Spec, rows: int, columns: int, height: int, width: int, turns: i
     if spec.fit not in (Fit.LETTERBOX, Fit.LETTERBOX_CORNER):
         return Placement(*window, 0, 0, height, width, turns)
     factor = min(height / window[2], width / window[3])
+    if spec.fit is Fit.LETTERBOX_CORNER:
+        # YOLOX rounds the size down, and scales its boxes by the exact factor.
+        to_rows, to_columns = (max(1, int(side * factor + 1e-6)) for side in window[2:])
+        return Placement(*window, 0, 0, to_rows, to_columns, turns, factor)
     to_rows = min(height, max(1, round(window[2] * factor)))
     to_columns = min(width, max(1, round(window[3] * factor)))
-    centred = spec.fit is Fit.LETTERBOX
-    to_top = (height - to_rows) // 2 if centred else 0
-    to_left = (width - to_columns) // 2 if centred else 0
+    to_top = (height - to_rows) // 2
+    to_left = (width - to_columns) // 2
     return Placement(*window, to_top, to_left, to_rows, to_columns, turns)
 
 
