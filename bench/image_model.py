@@ -112,8 +112,9 @@ def save_detector(path: Path) -> Path:
         shape = network.weight(np.array([1, columns, -1], np.int64), f'shape_{len(levels)}')
         levels.append(network.node('Reshape', [level, shape]))
     answer = network.node('Concat', levels, axis=2)
-    # Random weights detect nothing realistic, so replace the output with a street scene.
-    none = network.node('Mul', [answer, network.weight(np.zeros(1, np.float32), 'none')])
+    # Random weights detect nothing realistic, so replace the output with a street scene. A trace
+    # of the network remains, because a constant model is refused.
+    none = network.node('Mul', [answer, network.weight(np.float32([1e-6]), 'none')])
     parameters = [none, network.weight(street(), 'street')]
     network.nodes.append(helper.make_node('Add', parameters, ['output0']))
     return network.save(path, DETECTOR_SIDE, 'output0', [1, columns, CANDIDATES])

@@ -82,7 +82,7 @@ def run(arguments: argparse.Namespace) -> int:
     world = simulated(swarm)[:1] if swarm.simulation else []
     nodes = validate_nodes(swarm, [*specs, *world])
     models = try_models(nodes.valid, picture)
-    doubts = [_shown(swarm, each) for each in nodes.warnings] + models.doubtful + models.assumed
+    doubts = [_shown(swarm, each) for each in nodes.warnings] + models.doubtful
     doubts += slow_model_warnings(swarm, nodes.valid, models.run_times_s)
     for doubt in doubts:
         print(doubt, file=sys.stderr)

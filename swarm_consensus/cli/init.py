@@ -13,7 +13,7 @@ import shlex
 import shutil
 import sys
 
-from swarm_consensus.cli._support.init_questions import ask, ask_normalisation, confirm
+from swarm_consensus.cli._support.init_questions import ask, ask_setting, confirm
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
@@ -35,16 +35,17 @@ from swarm_consensus.core.settings.swarm_paths import missing, resolve
 from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.site.shape import RobotShape, footprint_from, shape_from
-from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.errors import MissingSettingError, ModelError
 from swarm_consensus.inference.label_files import file_among, label_file_text, read_label_file
 from swarm_consensus.inference.labels import NOT_A_LABEL, distinct
+from swarm_consensus.inference.spec import AUTO, DetectorKind, OutputKind
 from swarm_consensus.operations.setup.from_robot.snapshot import RobotUnreadableError
 from swarm_consensus.operations.setup.from_robot.survey import with_robot
 from swarm_consensus.operations.setup.model_settings import (
     DESCRIPTIONS,
-    Normalisation,
     examine_model,
     is_detector,
+    stated_setting,
 )
 from swarm_consensus.operations.setup.new_swarm import (
     DEFAULT_TOPIC,
@@ -63,7 +64,9 @@ _TIMEOUT_S = 15.0
 _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
 _LABELS_HINT = 'give the labels of the model with --labels, as a list or a file'
-_MODEL_OPTIONS = ('detector', 'detect', 'select', 'subject', 'labels', 'normalisation', 'topic')
+# The settings without which a model that does not show them is refused.
+_STATED_OPTIONS = ('detector', 'activation', 'output_kind', 'normalisation')
+_MODEL_OPTIONS = (*_STATED_OPTIONS, 'detect', 'select', 'subject', 'labels', 'topic')
 _SITE_OPTIONS = ('map', 'radius', 'footprint')
 _ROBOT_OPTIONS = ('namespace', 'timeout')
 _OPTIONS = (
@@ -107,8 +110,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--model', type=file_name, metavar='FILE', help='ONNX model for images')
     parser.add_argument(
         '--detector',
-        action='store_true',
-        help='the model is an object detector (default: found from its outputs)',
+        nargs='?',
+        const=AUTO,
+        choices=[kind.value for kind in DetectorKind],
+        metavar='LAYOUT',
+        help='the model is an object detector, with a layout of docs/detectors.md such as yolox '
+        '(default: found from the model)',
+    )
+    parser.add_argument(
+        '--activation',
+        choices=('sigmoid', 'softmax'),
+        help="what turns a detector's logits into scores, if the model does not show it",
+    )
+    parser.add_argument(
+        '--output-kind',
+        choices=[kind.value for kind in OutputKind],
+        help="the meaning of a classifier's outputs, if the model does not show it",
     )
     question = parser.add_mutually_exclusive_group()
     question.add_argument(
@@ -125,10 +142,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         '--normalisation',
-        choices=[choice.value for choice in Normalisation],
-        help='the input of the classifier, if its files do not state it: '
-        + '; '.join(f'{choice.value}: {text}' for choice, text in DESCRIPTIONS.items())
-        + ' (default: ask on a terminal, otherwise name an assumption)',
+        choices=[choice.value for choice in DESCRIPTIONS],
+        help='the pixels on which the model was trained, if its files do not state them: '
+        + '; '.join(f'{choice.value}: {text}' for choice, text in DESCRIPTIONS.items()),
     )
     parser.add_argument('--topic', help=f'topic of the images (default: {DEFAULT_TOPIC})')
     parser.add_argument('--nav2', action='store_true', help='drive to tasks with Nav2')
@@ -173,16 +189,19 @@ def run(arguments: argparse.Namespace) -> int:
             _ask_options(arguments, file)
         # A script that captures the output would hide the question.
         can_ask = sys.stdin.isatty() and (sys.stdout.isatty() or not has_options)
-        new, notes = _with_model(_chosen(arguments, file), arguments, file, can_ask)
+        new, notes = _with_model(_chosen(arguments, file), arguments, file)
         if arguments.from_robot:
             new = _from_robot(new, arguments, file)
-        new, swarm = _write(new, file)
+        new, swarm = _write_asking(new, file) if can_ask else _write(new, file)
     except EOFError:
         print('\nthe questions were not answered; nothing was written', file=sys.stderr)
         return 2
     except SwarmFileError as error:
         reason = '\n'.join(problem.message for problem in error.problems)
         return _refuse(f'{reason}\n{_LABELS_HINT}' if '.labels' in reason else reason, 2)
+    except MissingSettingError as error:
+        options = ' or '.join(f'`{_option(error.key)} {choice}`' for choice in error.choices)
+        return _refuse(f'model {arguments.model}: {error.reason}: run again with {options}', 2)
     except (ModelError, ValueError) as error:
         return _refuse(str(error), 2)
     except (KeysError, RobotUnreadableError) as error:
@@ -216,6 +235,10 @@ def _refuse(reason: str, code: int) -> int:
     return code
 
 
+def _option(key: str) -> str:
+    return f'--{key.replace("_", "-")}'
+
+
 def _require_free(path: Path) -> None:
     if os.path.lexists(path):
         raise ValueError(f'{path} exists already; remove it, or name another directory')
@@ -244,7 +267,7 @@ def _ask_options(arguments: argparse.Namespace, file: Path) -> None:
 
 def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
     if not arguments.model and (given := [x for x in _MODEL_OPTIONS if vars(arguments)[x]]):
-        raise ValueError(f'--{given[0]} needs --model')
+        raise ValueError(f'{_option(given[0])} needs --model')
     if arguments.detector and arguments.subject and not arguments.detect:
         raise ValueError('--subject is for a classifier; a detector has none without --detect')
     for option in _ROBOT_OPTIONS:
@@ -262,7 +285,7 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         network=arguments.network or bool(hosts) or arguments.from_robot,
         hosts=hosts,
         model=_named_path(arguments.model, file.parent) if arguments.model else '',
-        detector=arguments.detector or bool(arguments.detect),
+        detector=bool(arguments.detector or arguments.detect),
         detect=_listed(arguments.detect),
         select=_listed(arguments.select),
         subject=arguments.subject or SUBJECT,
@@ -301,19 +324,17 @@ def _model_path(named: str, file: Path) -> Path | None:
 
 
 def _with_model(
-    new: NewSwarm, arguments: argparse.Namespace, file: Path, can_ask: bool
+    new: NewSwarm, arguments: argparse.Namespace, file: Path
 ) -> tuple[NewSwarm, list[str]]:
     """Add what the files of the model show to the choices; also return notes for the user."""
     path = _model_path(new.model, file) if new.model else None
     if path is None:
         return new, []
-    found = examine_model(
-        path,
-        new.labels,
-        detector=new.detector,
-        normalisation=Normalisation(arguments.normalisation) if arguments.normalisation else None,
-        ask=ask_normalisation if can_ask else None,
-    )
+    found = examine_model(path, new.labels, detector=new.detector)
+    given = {key: vars(arguments)[key] for key in _STATED_OPTIONS}
+    stated = [stated_setting(key, word) for key, word in given.items() if word not in (None, AUTO)]
+    if found.is_detector and arguments.output_kind:
+        raise ValueError('--output-kind is for a classifier; a detector takes --activation')
     if found.is_detector and new.select:
         raise ValueError('--select is for a classifier; a detector takes --detect')
     if found.is_detector and arguments.subject and not new.detect:
@@ -328,7 +349,7 @@ def _with_model(
         new,
         detector=found.is_detector,
         labels=labels,
-        model_settings=tuple(found.settings),
+        model_settings=(*stated, *found.settings),
         weight_files=found.weight_files,
     )
     if new.detector and not new.detect:
@@ -412,12 +433,13 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     specs = compose(swarm, names[0])
     require_valid(swarm, specs)
     models = try_models(specs)
+    if models.missing:
+        raise models.missing[0]
     if models.wrong:
         reason = '\n'.join(models.wrong)
         lacks_labels = 'labels' in reason and not new.labels and NOT_A_LABEL not in reason
         raise ValueError(f'{reason}\n{_LABELS_HINT}' if lacks_labels else reason)
-    # The assumption for a classifier is among the notes on its model.
-    for doubt in models.doubtful + (models.assumed if new.detector else []):
+    for doubt in models.doubtful:
         print(doubt, file=sys.stderr)
     labels = new.labels
     if new.model and not new.detector and not new.select and not labels:
@@ -432,6 +454,18 @@ def _can_take_turns(swarm: Swarm) -> bool:
     """Return whether right of way can help: several robots have a parking spot."""
     site = site_settings(swarm).load()
     return site is not None and min(len(swarm.robots), len(site.parking.spots)) > 1
+
+
+def _write_asking(new: NewSwarm, file: Path) -> tuple[NewSwarm, Swarm]:
+    """Like `_write`, but ask once for each setting that the model does not show."""
+    try:
+        return _write(new, file)
+    except MissingSettingError as missing:
+        is_stated = any(setting.key == missing.key for setting in new.model_settings)
+        if is_stated or not (choice := ask_setting(missing)):
+            raise
+        settings = (stated_setting(missing.key, choice), *new.model_settings)
+    return _write_asking(replace(new, model_settings=settings), file)
 
 
 def _write(new: NewSwarm, file: Path) -> tuple[NewSwarm, Swarm]:

@@ -2,11 +2,29 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 ERROR_CHARACTERS_MAX = 400
 
 
 class ModelError(Exception):
     """The model or its settings are invalid; the message suggests a fix."""
+
+
+class MissingSettingError(ModelError):
+    """
+    A model can be read in several ways, and only a setting decides.
+
+    :ivar key: the name of the setting.
+    :ivar choices: its possible values, the likeliest first.
+    """
+
+    def __init__(self, reason: str, key: str, choices: Sequence[str]) -> None:
+        self.reason = reason
+        self.key = key
+        self.choices = tuple(choices)
+        lines = ' or '.join(f'`{key}: {choice}`' for choice in choices)
+        super().__init__(f'{reason}: add {lines}')
 
 
 def with_model(error: ModelError, model: str) -> str:

@@ -9,15 +9,45 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.errors import MissingSettingError, ModelError
 from swarm_consensus.inference.hub_files import hub_directory, with_files_beside
 from swarm_consensus.inference.label_files import read_label_file
-from swarm_consensus.inference.metadata import IMAGENET, Metadata, PixelRange, read_metadata
+from swarm_consensus.inference.metadata import (
+    IMAGENET,
+    RAW,
+    SYMMETRIC,
+    UNIT,
+    Metadata,
+    PixelRange,
+    read_metadata,
+)
 from swarm_consensus.inference.shapes import Axis
-from swarm_consensus.inference.spec import Color, Layout, ModelTask, Spec
+from swarm_consensus.inference.spec import (
+    CentreCrop,
+    Color,
+    Fit,
+    Layout,
+    ModelTask,
+    Normalisation,
+    Resize,
+    Spec,
+    exact_fraction,
+)
+
+if TYPE_CHECKING:
+    from swarm_consensus.inference.session import OpenedModel
 
 LABELS = 'labels.txt'
+NORMALISATIONS = {
+    Normalisation.IMAGENET: IMAGENET,
+    Normalisation.UNIT: UNIT,
+    Normalisation.SYMMETRIC: SYMMETRIC,
+    Normalisation.RAW: RAW,
+}
+# The share of each side that torchvision and timm keep for ImageNet.
+_IMAGENET_CROP = 0.875
 
 
 def find_metadata(
@@ -68,6 +98,50 @@ def with_size(spec: Spec, declared: Sequence[Axis], metadata: Metadata) -> Spec:
     return spec
 
 
+def with_normalisation(
+    metadata: Metadata, spec: Spec, opened: OpenedModel, family: PixelRange | None = None
+) -> Metadata:
+    """
+    Return the metadata with the range of pixels that an image model takes.
+
+    :param family: the convention of a detector's family.
+    :raises ModelError: neither the user nor the model states the range.
+    """
+    if opened.takes_bytes:
+        if spec.normalisation not in (None, Normalisation.RAW):
+            raise ModelError('the model takes bytes, which it normalises: remove normalisation')
+        return metadata
+    if spec.normalisation is not None:
+        pixels = NORMALISATIONS[spec.normalisation]
+        if spec.color is Color.BGR or ('color' in spec.auto and metadata.color is Color.BGR):
+            pixels = PixelRange(pixels.brightest, pixels.mean[::-1], pixels.std[::-1])
+            metadata = replace(metadata, color=Color.BGR)
+        return replace(metadata, pixels=UNIT if spec.normalises else pixels)
+    metadata = replace(metadata, pixels=metadata.pixels or family)
+    if spec.normalises or recorded_pixels(metadata, spec.color) is not None:
+        return metadata
+    graph = opened.read_graph()
+    if graph is not None and (brightest := graph.brightest_pixel()) is not None:
+        return replace(metadata, pixels=PixelRange(brightest))
+    choices = [each.value for each in Normalisation]
+    if spec.color is Color.GRAY:
+        choices.remove(Normalisation.IMAGENET.value)
+    raise MissingSettingError(
+        'nothing states its normalisation, and a wrong one gives wrong answers. Look up the pixels '
+        'of its training (docs/sensors.md), and set mean and std, or name them',
+        'normalisation',
+        choices,
+    )
+
+
+def with_imagenet_crop(metadata: Metadata, spec: Spec, height: int) -> Metadata:
+    """Add the geometry of `normalisation: imagenet`, unless the exporter has recorded one."""
+    if spec.normalisation is not Normalisation.IMAGENET or metadata.fit is not None:
+        return metadata
+    centre_crop = CentreCrop(exact_fraction(height, _IMAGENET_CROP))
+    return replace(metadata, fit=Fit.CROP, centre_crop=centre_crop, resize=Resize.BICUBIC_ANTIALIAS)
+
+
 def with_preprocessing(spec: Spec, metadata: Metadata, takes_bytes: bool) -> Spec:
     """
     Fill in any unset geometry, filter, colour and normalisation settings.
@@ -91,34 +165,13 @@ def with_preprocessing(spec: Spec, metadata: Metadata, takes_bytes: bool) -> Spe
 def recorded_pixels(metadata: Metadata, color: Color) -> PixelRange | None:
     """Return the normalisation that the exporter recorded, if it suits these colour channels."""
     pixels = metadata.pixels
-    if pixels is None or not (pixels.mean or pixels.std):
+    if pixels is None or max(len(pixels.mean), len(pixels.std)) <= 1:
         return pixels
-    if color is Color.GRAY and max(len(pixels.mean), len(pixels.std)) > 1:
+    if color is Color.GRAY:
         return None
     if color is Color.BGR and metadata.color is not Color.BGR:
         return None
     return pixels
-
-
-def describe_assumption(spec: Spec, metadata: Metadata, takes_bytes: bool) -> str:
-    """Return a warning if nothing states the normalisation of an image model, otherwise ''."""
-    if spec.normalisation_assumed:
-        return (
-            'its normalisation is assumed, and a wrong one costs accuracy. Compare mean and std '
-            'with its training, then remove `normalisation_assumed`'
-        )
-    is_stated = spec.normalises or recorded_pixels(metadata, spec.color) is not None
-    if is_stated or takes_bytes or not spec.input.is_picture:
-        return ''
-    brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
-    assumption = (
-        f'nothing states its normalisation, so it gets pixels from 0 to {brightest:g}; a wrong '
-        'one costs accuracy. Set mean and std as in training, or confirm with `mean: [0]`'
-    )
-    if spec.color is not Color.RGB:
-        return assumption
-    imagenet = f'`mean: {list(IMAGENET.mean)}` and `std: {list(IMAGENET.std)}`'
-    return f'{assumption}. Most torchvision and timm models need {imagenet}'
 
 
 def describe_sources(metadata: Metadata) -> list[str]:

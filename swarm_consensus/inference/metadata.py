@@ -1,4 +1,4 @@
-"""The metadata that exporters write into an ONNX file: Ultralytics, LibreYOLO and RF-DETR."""
+"""The metadata of an ONNX file: that of the standard, Ultralytics, LibreYOLO and RF-DETR."""
 
 from __future__ import annotations
 
@@ -11,14 +11,13 @@ from typing import Any
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.labels import UNUSED, labels_of
+from swarm_consensus.inference.labels import CLASSES_MAX, UNUSED, labels_of
 from swarm_consensus.inference.shapes import Sides
 from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, OutputKind, Resize
 
 # Exporters give this task name to networks with oriented bounding boxes.
 TURNED_TASK = 'obb'
 RFDETR_KEY = 'rfdetr_inference'
-CLASSES_MAX = 100_000
 
 
 @value
@@ -42,6 +41,12 @@ class PixelRange:
 
 
 IMAGENET = PixelRange(1.0, (0.485, 0.456, 0.406), (0.229, 0.224, 0.225))
+UNIT = PixelRange(1.0)
+SYMMETRIC = PixelRange(1.0, (0.5,), (0.5,))
+RAW = PixelRange(255.0)
+# The values of the keys in ONNX's docs/MetadataProps.md, which ignore the letter case.
+_STANDARD_RANGES = {'nominalrange_0_255': RAW, 'normalized_0_1': UNIT, 'normalized_1_1': SYMMETRIC}
+_STANDARD_BGR = 'bgr8'
 
 
 @value
@@ -53,7 +58,6 @@ class Metadata:
     :param height: input height at export, in px; `width` is the input width.
     :param task: task that the network was trained for.
     :param network: lower-case name of the network or its family.
-    :param final: whether suppression is done in the network.
     :param pads_corner: whether the image is aligned to the upper left corner of the input.
     :param cut_first: whether boxes are clipped to the image before suppression.
     :param multi_label: whether a box is reported for every label above the threshold.
@@ -68,7 +72,6 @@ class Metadata:
     width: int = 0
     task: str = ''
     network: str = ''
-    final: bool = False
     pads_corner: bool = False
     cut_first: bool = False
     multi_label: bool = False
@@ -102,11 +105,15 @@ def read_metadata(properties: Mapping[str, str]) -> Metadata:
         # Ultralytics crops the centre, and exports its classifiers with the softmax.
         metadata = replace(
             metadata,
-            pixels=PixelRange(1.0),
+            pixels=UNIT,
             fit=Fit.CROP,
             resize=Resize.BILINEAR_ANTIALIAS,
             output_kind=OutputKind.PROBABILITIES,
         )
+    standard = {key.lower(): text.lower() for key, text in properties.items()}
+    if pixels := _STANDARD_RANGES.get(standard.get('image.nominalpixelrange', '')):
+        is_bgr = standard.get('image.bitmappixelformat') == _STANDARD_BGR
+        metadata = replace(metadata, pixels=pixels, color=Color.BGR if is_bgr else None)
     return metadata
 
 
@@ -132,8 +139,6 @@ def _from_rfdetr(about: Mapping[str, Any]) -> Metadata:
 
 def _from_yolo(properties: Mapping[str, str]) -> Metadata:
     height, width = _size(properties)
-    options = _read(properties.get('args', ''))
-    suppressed = isinstance(options, dict) and bool(options.get('nms'))
     family = properties.get('model_family', '')
     return Metadata(
         labels=labels_of(_read(properties.get('names', ''))),
@@ -141,10 +146,10 @@ def _from_yolo(properties: Mapping[str, str]) -> Metadata:
         width=width,
         task=properties.get('task', ''),
         network=(family or properties.get('description', '')).lower(),
-        final=suppressed or _says_yes(properties, 'end2end') or _says_yes(properties, 'nms'),
         # Only LibreYOLO records a model family.
         cut_first=bool(family),
         multi_label=family.startswith('yolo9'),
+        pixels=IMAGENET if family.startswith('rfdetr') else None,
         activation=Activation.SIGMOID if family.startswith('rfdetr') else None,
         # LibreYOLO aligns images top left, except for YOLO-NAS or if its metadata disagrees.
         pads_corner=bool(family)
@@ -161,10 +166,6 @@ def _size(properties: Mapping[str, str]) -> tuple[int, int]:
     if len(sides) != 2 or any(type(side) is not int for side in sides):
         return 0, 0
     return sides[0], sides[1]
-
-
-def _says_yes(properties: Mapping[str, str], key: str) -> bool:
-    return properties.get(key, '').lower() == 'true'
 
 
 def _read(text: str) -> Any:

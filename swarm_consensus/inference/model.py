@@ -9,34 +9,43 @@ An ONNX model, validated against its settings and ready to run.
    the topic `belief`. In consensus_node, the belief goes to core/decide/exchange/own_beliefs.py.
 
 Loading runs all checks in the order in which a user would fix the problems: the file and its input
-(session.py), its output, and finally a few real runs.
+(session.py), its output, and finally a trial run (inspection/trial_run.py).
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from importlib.util import find_spec
-import math
-import os
 from pathlib import Path
-import time
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.errors import (
+    InvalidOutputError,
+    MissingSettingError,
+    ModelError,
+    NonFiniteOutputError,
+)
 from swarm_consensus.inference.exported import (
-    describe_assumption,
     describe_sources,
     find_metadata,
+    with_imagenet_crop,
+    with_normalisation,
     with_preprocessing,
     with_size,
 )
+from swarm_consensus.inference.inspection.lazy_graph import read_graph
+from swarm_consensus.inference.inspection.output_kind import (
+    find_output_kind,
+    output_kind_warning,
+    single_output_kind,
+)
+from swarm_consensus.inference.inspection.trial_run import TrialRun
 from swarm_consensus.inference.labels import abridged, distinct
-from swarm_consensus.inference.likelihood import for_two_labels
-from swarm_consensus.inference.metadata import Metadata
+from swarm_consensus.inference.likelihood import as_logits, for_two_labels
+from swarm_consensus.inference.metadata import Metadata, read_metadata
 from swarm_consensus.inference.preprocess import (
     ImagePreprocessor,
     ScanPreprocessor,
@@ -44,33 +53,39 @@ from swarm_consensus.inference.preprocess import (
 )
 from swarm_consensus.inference.session import ModelInfo, OpenedModel
 from swarm_consensus.inference.shapes import check_output, format_shape, input_shape, picture_size
-from swarm_consensus.inference.spec import InputKind, OutputKind, Spec, exact_fraction
+from swarm_consensus.inference.spec import (
+    InputKind,
+    Normalisation,
+    OutputKind,
+    Spec,
+    exact_fraction,
+)
 from swarm_consensus.inference.subjects.questions import selected_answers
-
-if TYPE_CHECKING:
-    from swarm_consensus.inference.inspection.graph import ModelGraph
 
 Preprocessor = ImagePreprocessor | ScanPreprocessor | TensorPreprocessor
 
 OUTPUT_TYPES = ('tensor(float)', 'tensor(float16)', 'tensor(double)')
+FLOAT16_MAX = float(np.finfo(np.float16).max)
 
 
 class ModelInput:
     """
     The input of a classifier or a regression.
 
+    :raises ModelError: it cannot be filled, or its normalisation is unknown.
     :ivar spec: the settings, with the size and the preprocessing that the metadata adds.
-    :ivar assumption: see `LoadedModel`.
     """
 
     def __init__(self, spec: Spec, opened: OpenedModel, metadata: Metadata) -> None:
         source = opened.source
         self._dtype = opened.input_dtype
-        self._brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
-        takes_bytes = self._dtype == np.uint8
-        spec = with_preprocessing(with_size(spec, source.shape, metadata), metadata, takes_bytes)
-        self.assumption = describe_assumption(spec, metadata, takes_bytes)
+        spec = with_size(spec, source.shape, metadata)
         self.shape = input_shape(spec, source.name, source.shape)
+        if spec.input.is_picture:
+            metadata = with_normalisation(metadata, spec, opened)
+            metadata = with_imagenet_crop(metadata, spec, picture_size(spec, self.shape)[0])
+        self._brightest = 1.0 if metadata.pixels is None else metadata.pixels.brightest
+        spec = with_preprocessing(spec, metadata, opened.takes_bytes)
         if spec.crop_fraction and spec.input.is_picture:
             fraction = exact_fraction(picture_size(spec, self.shape)[0], spec.crop_fraction)
             spec = replace(spec, centre_crop=replace(spec.centre_crop, fraction=fraction))
@@ -95,8 +110,6 @@ class LoadedModel:
     :raises ModelError: describes the problem and which parameter to change.
     :ivar spec: the settings, completed from the model's metadata and the files next to it.
     :ivar has_single_output: whether it answers with one number, about the second of two labels.
-    :ivar assumption: a warning if nothing states the normalisation, otherwise ''. It is not among
-        the warnings of `info`, because many such models are right, and their nodes healthy.
     """
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
@@ -104,6 +117,8 @@ class LoadedModel:
         try:
             opened = OpenedModel(spec, content)
             self._prepare(spec, opened)
+        except MissingSettingError:
+            raise
         except ModelError as error:
             if refusal := _other_kind(spec, is_opened=opened is not None):
                 raise ModelError(refusal) from error
@@ -115,22 +130,20 @@ class LoadedModel:
             spec = replace(spec, labels=_own_labels(spec, opened))
         # The node must not start if `select` has a label that the model lacks.
         selected_answers(spec.labels, spec.select)
-        metadata, warnings = _checked_metadata(spec, opened)
-        model_input = ModelInput(spec, opened, metadata)
-        spec = model_input.spec
-        self.assumption = model_input.assumption
-        if metadata.output_kind is not None and 'output_kind' in spec.auto:
-            spec = replace(spec, output_kind=metadata.output_kind)
-        self.spec = spec
-        self._metadata = metadata
         output = choose_output(spec, opened.path, self._opened.session.get_outputs())
         check_output(spec, output.name, output.shape)
+        metadata, warnings = _checked_metadata(spec, opened)
+        model_input = ModelInput(spec, opened, metadata)
+        self.spec = model_input.spec
+        self._metadata = metadata
         self.preprocessor = model_input.make_preprocessor()
         self._output_names = [output.name]
         self._feed = {opened.source.name: self.preprocessor.buffer}
-        self._info = opened.info(model_input.shape, output.name, self._warm_up(), warnings)
-        if self.has_single_output:
-            self.spec = replace(spec, output_kind=self._single_kind())
+        trial = trial_run(opened, self._output_names, self.preprocessor, spec)
+        kind, doubt = self._checked_kind(trial)
+        self.spec = replace(self.spec, output_kind=kind)
+        warnings += (doubt,) if doubt else ()
+        self._info = opened.info(model_input.shape, output.name, trial.run_time_s, warnings)
 
     def run(self) -> NDArray[Any]:
         """
@@ -139,15 +152,12 @@ class LoadedModel:
         :return: model output of the kind `spec.output_kind`, shape (labels,).
         :raises Exception: any onnxruntime error; see `describe_error`.
         """
-        output = self._raw_output()
+        # onnxruntime reads a contiguous array in place, so the input is not copied.
+        (answer,) = self._opened.run(self._output_names, self._feed)
+        output = np.asarray(answer).reshape(-1)
         if self.has_single_output and output.size == 1:
             return for_two_labels(float(output[0]), self.spec.output_kind)
         return output
-
-    def _raw_output(self) -> NDArray[Any]:
-        # onnxruntime reads a contiguous array in place, so the input is not copied.
-        (output,) = self._opened.run(self._output_names, self._feed)
-        return np.asarray(output).reshape(-1)
 
     @property
     def info(self) -> ModelInfo:
@@ -169,82 +179,66 @@ class LoadedModel:
         if self.has_single_output:
             meaning = 'logit' if spec.output_kind is OutputKind.LOGITS else 'probability'
             parts.append(f'one output for the {meaning} of {spec.labels[1]}')
+        if spec.output_kind is not OutputKind.LOGITS and not self.has_single_output:
+            parts.append(f'gives {spec.output_kind.value}')
         if self.has_metadata:
             height, width = picture_size(spec, self._info.input_shape)
             parts.append(f'{width}x{height} {spec.color.value} by {spec.fit.value}')
         return ', '.join([*parts, *describe_sources(self._metadata)])
 
-    def _single_kind(self) -> OutputKind:
-        """Return the meaning of a single output for two labels."""
-        kind = self.spec.output_kind
-        if kind is OutputKind.SCORES and self.spec.prior:
+    def _checked_kind(self, trial: TrialRun) -> tuple[OutputKind, str]:
+        """Return what the output means, and a warning or ''; raise ModelError if it is unusable."""
+        spec = self.spec
+        (name,) = self._output_names
+        answers = np.stack([output.reshape(-1) for (output,) in trial.answers]).astype(np.float64)
+        numbers = answers.shape[1]
+        self.has_single_output = (numbers, len(spec.labels)) == (1, 2)
+        if numbers != len(spec.labels) and not self.has_single_output:
             raise ModelError(
-                "output_kind is 'scores', but the model has one output and a prior: set "
-                "output_kind to 'probabilities'"
+                f'labels has {len(spec.labels)} entries, but the model answered with {numbers} '
+                f'numbers: give {numbers} labels, in the order of the classes that it was trained '
+                'on'
             )
-        if kind is OutputKind.LOGITS:
-            # A probability that is taken for a logit would favour the second label on every frame.
-            graph = _graph(self._opened.path)
-            found = graph.output_kind(self._output_names[0]) if graph else None
-            is_auto = 'output_kind' in self.spec.auto
-            if graph is None and is_auto:
-                raise ModelError(
-                    "the model has a single output: set output_kind to 'probabilities' if it ends "
-                    "in a Sigmoid, otherwise to 'logits'"
-                )
-            if found is OutputKind.SCORES and not is_auto:
-                raise ModelError(
-                    "output_kind is 'logits', but the single output comes from a Sigmoid: set "
-                    "output_kind to 'probabilities'"
-                )
-            kind = OutputKind.PROBABILITIES if found is OutputKind.SCORES else kind
-        return OutputKind.PROBABILITIES if kind is OutputKind.SCORES else kind
+        kind = spec.output_kind
+        if self.has_single_output:
+            kind = single_output_kind(self._opened, name, spec)
+        # A model that the robots train may begin without any opinion.
+        is_untrained = spec.exchange and np.isfinite(answers).all() and not np.ptp(answers)
+        if not is_untrained:
+            # The logarithm of a probability may be minus infinity.
+            trial.require_sight(lambda outputs: np.maximum(outputs[0], -FLOAT16_MAX), 'outputs')
+        answers = answers[~(np.isnan(answers) | np.isposinf(answers)).any(axis=1)]
+        is_auto = 'output_kind' in spec.auto
+        if self.has_single_output:
+            answers = np.stack([for_two_labels(number, kind) for (number,) in answers])
+        elif is_auto:
+            kind = self._metadata.output_kind or find_output_kind(self._opened, name, answers)
+        try:
+            for answer in answers:
+                as_logits(answer, kind)
+        except (InvalidOutputError, NonFiniteOutputError) as error:
+            raise ModelError(f'on a test input, {error}') from error
+        is_stated = not (is_auto or self.has_single_output)
+        return kind, output_kind_warning(answers, kind) if is_stated else ''
 
-    def _warm_up(self) -> float:
-        """Run on zeros to warm up memory and kernels before the first frame."""
-        quickest = math.nan
-        for _ in range(max(1, self.spec.warm_up_runs)):
-            begun = time.perf_counter()
-            try:
-                output = self._raw_output()
-            except Exception as error:
-                raise ModelError(
-                    f'model {self.spec.model} fails on an all-zero test input of shape '
-                    f'{list(self.preprocessor.buffer.shape)}: {describe_error(error)}'
-                ) from error
-            quickest = float(np.fmin(quickest, time.perf_counter() - begun))
-            self.has_single_output = (output.size, len(self.spec.labels)) == (1, 2)
-            if output.size != len(self.spec.labels) and not self.has_single_output:
-                raise ModelError(
-                    f'labels has {len(self.spec.labels)} entries, but the model answered with '
-                    f'{output.size} numbers: give {output.size} labels, in the order of the '
-                    'classes that it was trained on'
-                )
-        return quickest
+
+def trial_run(
+    opened: OpenedModel, outputs: Sequence[str], preprocessor: Preprocessor, spec: Spec
+) -> TrialRun:
+    """Run a classifier or a regression on synthetic input; raise ModelError if it fails."""
+    span = preprocessor.span if isinstance(preprocessor, ImagePreprocessor) else (0.0, 1.0)
+    feed = {opened.source.name: preprocessor.buffer}
+    return TrialRun(opened, outputs, feed, span=span, runs=spec.warm_up_runs)
 
 
 def _other_kind(spec: Spec, is_opened: bool) -> str:
     """Return the message for a model that failed to load if it is no classifier, otherwise ''."""
-    graph = _graph(Path(spec.model).expanduser())
+    graph = read_graph(Path(spec.model).expanduser())
     # Unless its inputs are the cause, a model that does not open has a more basic problem.
     if graph is None or (not is_opened and graph.has_one_sensor):
         return ''
     guess = graph.guess(len(spec.labels), spec.input.is_picture, spec.output)
     return guess.refusal(f'model {spec.model}') if guess else ''
-
-
-def _graph(path: Path) -> ModelGraph | None:
-    """Return the graph of a file, or None if it cannot be read as ONNX."""
-    if find_spec('onnx') is None:
-        return None
-    # Imported late, because most nodes never need the package onnx.
-    from swarm_consensus.inference.inspection.graph import ModelGraph
-
-    try:
-        # Reading from a pipe would block forever.
-        return ModelGraph(path) if os.path.isfile(path) else None
-    except ModelError:
-        return None
 
 
 def _own_labels(spec: Spec, opened: OpenedModel) -> tuple[str, ...]:
@@ -263,12 +257,15 @@ def _checked_metadata(spec: Spec, opened: OpenedModel) -> tuple[Metadata, tuple[
         return Metadata(), ()
     metadata = find_metadata(opened.path, opened.properties, spec.task, False)
     if metadata.class_count not in (0, len(spec.labels)):
-        warning = (
-            f'ignoring {" and ".join(metadata.sources)} beside it, written for '
-            f'{metadata.class_count} classes and not {len(spec.labels)}: correct config.json, or '
-            'set the preprocessing with scale, mean and std'
+        if spec.normalises or spec.normalisation or opened.takes_bytes:
+            return read_metadata(opened.properties), ()
+        raise MissingSettingError(
+            f'{" and ".join(metadata.sources)} beside it are for {metadata.class_count} classes, '
+            f'and not {len(spec.labels)}. Correct config.json or the labels, or state the '
+            'normalisation',
+            'normalisation',
+            [each.value for each in Normalisation],
         )
-        return Metadata(), () if spec.normalises else (warning,)
     recorded = tuple(distinct(metadata.labels))
     if recorded != spec.labels and set(recorded) == set(spec.labels):
         return metadata, (

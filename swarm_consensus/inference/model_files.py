@@ -35,6 +35,7 @@ _CHILDREN = {
 }
 _MODEL_GRAPH = 7
 _MODEL_PROPERTY = 14
+_NODE_OPERATOR = 4
 _TENSOR_EXTERNAL_DATA = 13
 _ENTRY_KEY = 1
 _ENTRY_VALUE = 2
@@ -53,10 +54,12 @@ class GraphFile:
 
     :param weight_files: the sorted paths of its external weights, relative to its directory.
     :param properties: its metadata.
+    :param operators: the types of its nodes.
     """
 
     weight_files: tuple[str, ...]
     properties: dict[str, str]
+    operators: frozenset[str]
 
 
 class NotOnnxError(ModelError):
@@ -73,7 +76,7 @@ def read_graph_file(path: Path) -> GraphFile:
     _check_model_file(path)
     try:
         with path.open('rb') as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as data:
-            locations, properties = _scan(data)
+            locations, properties, operators = _scan(data)
     except OSError as error:
         raise ModelError(_unreadable(path, error)) from error
     except (IndexError, ValueError) as error:
@@ -86,7 +89,7 @@ def read_graph_file(path: Path) -> GraphFile:
                 'directory: export it again'
             )
     normalised = {str(PurePosixPath(location)) for location in locations}
-    return GraphFile(tuple(sorted(normalised)), properties)
+    return GraphFile(tuple(sorted(normalised)), properties, frozenset(operators))
 
 
 def hash_model(path: Path) -> str:
@@ -158,8 +161,9 @@ def _unreadable(path: Path, error: OSError) -> str:
     return f'model {path} cannot be read: {error.strerror}; make it readable for this user'
 
 
-def _scan(data: mmap.mmap) -> tuple[set[str], dict[str, str]]:
-    """Return the locations of the external tensors, and the metadata."""
+def _scan(data: mmap.mmap) -> tuple[set[str], dict[str, str], set[str]]:
+    """Return the locations of the external tensors, the metadata, and the operators."""
+    operators = set()
     locations = set()
     properties = {}
     has_graph = False
@@ -173,13 +177,15 @@ def _scan(data: mmap.mmap) -> tuple[set[str], dict[str, str]]:
             elif (kind, number) == ('Model', _MODEL_PROPERTY):
                 key, text = _entry(data, content)
                 properties[key] = text
+            elif (kind, number) == ('Node', _NODE_OPERATOR):
+                operators.add(data[content.start : content.stop].decode(errors='replace'))
             elif (kind, number) == ('Tensor', _TENSOR_EXTERNAL_DATA):
                 key, text = _entry(data, content)
                 if key == 'location':
                     locations.add(text)
     if not has_graph:
         raise ValueError('no graph')
-    return locations, properties
+    return locations, properties, operators
 
 
 def _entry(data: mmap.mmap, message: range) -> tuple[str, str]:

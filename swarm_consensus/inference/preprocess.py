@@ -122,6 +122,13 @@ class ImagePreprocessor:
         assert self._plan is not None, 'no image was written'
         return self._plan.placement
 
+    @property
+    def span(self) -> tuple[float, float]:
+        """Return the lowest and the highest value that an 8-bit image gives."""
+        scale = self.spec.scale or self._automatic_scale(np.dtype(np.uint8))
+        factors, offsets = affine(self.spec.mean, self.spec.std, scale)
+        return float(offsets.min()), float((offsets + 255.0 * factors).max())
+
     def reduction_max(self, height: int, width: int) -> float:
         """Return the factor by which a decoder may shrink an image of this size."""
         return reduction_max(self.spec, self._place(height, width))

@@ -7,9 +7,9 @@ or from the model's own outputs, and has no default.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 import math
-import time
 from typing import Any
 
 import numpy as np
@@ -17,15 +17,12 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import Quantity, measurement_problem
-from swarm_consensus.inference.errors import (
-    InvalidOutputError,
-    ModelError,
-    NonFiniteOutputError,
-    describe_error,
-)
+from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
 from swarm_consensus.inference.exported import describe_sources, find_metadata
+from swarm_consensus.inference.inspection.trial_run import TrialRun
+from swarm_consensus.inference.likelihood import SUM_TOLERANCE
 from swarm_consensus.inference.metadata import Metadata
-from swarm_consensus.inference.model import ModelInput, choose_output
+from swarm_consensus.inference.model import ModelInput, choose_output, trial_run
 from swarm_consensus.inference.session import ModelInfo, OpenedModel
 from swarm_consensus.inference.spec import DeviationSource, Spec
 
@@ -61,18 +58,20 @@ class Regressor:
             self._metadata = find_metadata(opened.path, opened.properties, spec.task, False)
         model_input = ModelInput(spec, opened, self._metadata)
         self.spec = model_input.spec
-        self.assumption = model_input.assumption
         self.preprocessor = model_input.make_preprocessor()
         self._feed = {opened.source.name: self.preprocessor.buffer}
         self._names = _output_names(spec, opened)
         # The limits of a measurement do not depend on the tolerance.
         self._quantities = [Quantity(name, math.inf) for name in spec.numbers]
-        self._info = opened.info(model_input.shape, ', '.join(self._names), self._warm_up(), ())
+        trial = trial_run(opened, self._names, self.preprocessor, spec)
+        warnings = self._check_trial(trial)
+        self._info = opened.info(
+            model_input.shape, ', '.join(self._names), trial.run_time_s, warnings
+        )
 
     def run(self) -> list[NDArray[Any]]:
         """Run the model on the preprocessor's buffer; may raise any onnxruntime error."""
-        outputs = self._opened.run(self._names, self._feed)
-        return [np.asarray(output, np.float64).reshape(-1) for output in outputs]
+        return _flat(self._opened.run(self._names, self._feed))
 
     def measure(self, outputs: list[NDArray[Any]]) -> MeasuredNumbers:
         """
@@ -127,22 +126,26 @@ class Regressor:
                 )
         return ''
 
-    def _warm_up(self) -> float:
-        """Run on zeros, and check the lengths; return the fastest run time in seconds."""
-        quickest = math.inf
-        for _ in range(max(1, self.spec.warm_up_runs)):
-            begun = time.perf_counter()
-            try:
-                outputs = self.run()
-            except Exception as error:
-                raise ModelError(
-                    f'model {self.spec.model} fails on an all-zero test input: '
-                    f'{describe_error(error)}'
-                ) from error
-            quickest = min(quickest, time.perf_counter() - begun)
+    def _check_trial(self, trial: TrialRun) -> tuple[str, ...]:
+        """Return warnings about the outputs; raise ModelError if they are unusable."""
+        answers = [_flat(outputs) for outputs in trial.answers]
+        for outputs in answers:
             if problem := self._length_problem(outputs):
                 raise ModelError(problem)
-        return quickest
+        count = len(self.spec.numbers)
+        trial.require_sight(lambda outputs: outputs[0].reshape(-1)[:count], 'outputs')
+        try:
+            values = np.array([self.measure(outputs).values for outputs in answers])
+        except (InvalidOutputError, NonFiniteOutputError) as error:
+            return (f'on a test input, {error}',)
+        sums_to_one = np.abs(values.sum(axis=1) - 1.0).max() < SUM_TOLERANCE
+        if count > 1 and values.min() >= 0.0 and sums_to_one:
+            return ('its outputs sum to 1, so it may be a classifier',)
+        return ()
+
+
+def _flat(outputs: Sequence[NDArray[Any]]) -> list[NDArray[Any]]:
+    return [np.asarray(output, np.float64).reshape(-1) for output in outputs]
 
 
 def _output_names(spec: Spec, opened: OpenedModel) -> list[str]:

@@ -9,9 +9,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 import hashlib
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,7 +20,13 @@ from numpy.typing import NDArray
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.processes.installation import install_command, numpy_cure
 from swarm_consensus.inference.errors import ModelError
-from swarm_consensus.inference.model_files import hash_file, hash_model
+from swarm_consensus.inference.inspection.lazy_graph import read_graph
+from swarm_consensus.inference.model_files import (
+    NotOnnxError,
+    hash_file,
+    hash_model,
+    read_graph_file,
+)
 from swarm_consensus.inference.shapes import Axis, format_shape
 from swarm_consensus.inference.spec import ModelTask, Spec
 
@@ -36,6 +43,9 @@ except ImportError as error:
 
 from swarm_consensus.inference.accelerators.chain import ProviderChain, SessionError
 
+if TYPE_CHECKING:
+    from swarm_consensus.inference.inspection.graph import ModelGraph
+
 INPUT_TYPES: dict[str, type] = {
     'tensor(float)': np.float32,
     'tensor(float16)': np.float16,
@@ -45,6 +55,7 @@ INPUT_TYPES: dict[str, type] = {
 # Extra detector inputs: the image size (RT-DETR, D-FINE) and the mask of valid pixels (DETR).
 SIZE_INPUT = 'orig_target_sizes'
 MASK_INPUT = 'pixel_mask'
+_SELECTING_OPERATORS = ('NonMaxSuppression', 'TopK', 'EfficientNMS_TRT', 'BatchedNMSDynamic_TRT')
 # Magic bytes of formats that are often mistaken for ONNX.
 _OTHER_FORMATS = {
     b'PK\x03\x04': 'it is a PyTorch, Keras or zip file: export it with torch.onnx.export',
@@ -62,7 +73,7 @@ class ModelInfo:
     :param providers: active execution providers, in order.
     :param fallback: description of the wanted providers that are unused; '' if all are used.
     :param run_time: duration of the fastest warm-up run in seconds; NaN without warm-up.
-    :param warnings: guesses and suspected problems, and how to resolve them.
+    :param warnings: suspected problems, and how to resolve them.
     :param chain: changes the providers of the running model.
     """
 
@@ -91,6 +102,7 @@ class OpenedModel:
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
         self.path = Path(spec.model).expanduser().absolute()
+        self._content = content
         if content is None:
             self.sha256 = hash_model(self.path)
             _check_hash(self.path, self.sha256, spec.model_hash.lower())
@@ -130,9 +142,36 @@ class OpenedModel:
         return np.dtype(INPUT_TYPES[self.source.type])
 
     @property
+    def takes_bytes(self) -> bool:
+        """Return whether the input is uint8, in which case the model normalises it."""
+        return bool(self.input_dtype == np.uint8)
+
+    @property
     def session(self) -> onnxruntime.InferenceSession:
         """Return the current session, to describe the model; use `run` to run it."""
         return self._chain.running.session
+
+    @property
+    def is_quantised(self) -> bool:
+        """Return whether its graph rounds some results to integers."""
+        return not self._operators.isdisjoint(('DequantizeLinear', 'DynamicQuantizeLinear'))
+
+    @property
+    def selects_boxes(self) -> bool:
+        """Return whether its graph has a suppression, or picks its best candidates."""
+        return not self._operators.isdisjoint(_SELECTING_OPERATORS)
+
+    @cached_property
+    def _operators(self) -> frozenset[str]:
+        try:
+            return read_graph_file(self.path).operators
+        except NotOnnxError:
+            # onnxruntime also loads its own format.
+            return frozenset()
+
+    def read_graph(self) -> ModelGraph | None:
+        """Return its graph, or None if that cannot be read. This is slow."""
+        return read_graph(self.path, self._content)
 
     def run(self, output_names: Sequence[str], feed: Mapping[str, NDArray[Any]]) -> Any:
         """Return the outputs; if a provider fails, those of the next. Raise onnxruntime's error."""

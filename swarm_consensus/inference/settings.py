@@ -85,20 +85,29 @@ class InferenceSettings(SettingsGroup):
     """Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
     detector, or a classifier with `select`, may provide its own."""
     labels_file: Annotated[str, Option(file=True)] = ''
-    """Path of a text file with one label per line, or of a JSON file, instead of `labels`."""
+    """Path of a label file, such as labels.txt or data.yaml, instead of `labels`."""
     send_labels: Annotated[bool, Option(tunable=True)] = True
     """Include the labels in each belief, and not only their hash."""
     output: str = ''
     """Name of the output with one number for each label. Empty if the model has only one output,
     and for most detectors."""
     detector: Literal[
-        'auto', 'yolov5', 'yolov8', 'yolox', 'end_to_end', 'rtdetr', 'detr', 'ssd'
+        'auto',
+        'yolov5',
+        'yolov6',
+        'yolov7',
+        'yolov8',
+        'yolox',
+        'end_to_end',
+        'rtdetr',
+        'detr',
+        'ssd',
     ] = 'auto'
     """Layout of the outputs of a detector, as docs/detectors.md lists them. `auto`: recognised from
     the model."""
     activation: Literal['auto', 'sigmoid', 'softmax'] = 'auto'
-    """Function that turns the logits of the layout `detr` into scores. `auto`: from the model's
-    metadata, otherwise guessed, with a warning."""
+    """Function that turns a detector's logits into scores. `auto`: from the model; one that does
+    not show it is refused."""
     classes: tuple[str, ...] = ()
     """A detector publishes only these labels. Empty: all except the background."""
     score_min: Annotated[float, Option(0.0, 1.0, tunable=True)] = 0.25
@@ -111,7 +120,7 @@ class InferenceSettings(SettingsGroup):
     output_kind: Literal['auto', 'logits', 'probabilities', 'log_probabilities', 'scores'] = 'auto'
     """Meaning of a classifier's outputs. `scores`: an independent number between 0 and 1 for each
     label, as from a Sigmoid. A single output is about the second of two labels. `auto`: from the
-    model's metadata, or `probabilities` for a single Sigmoid, otherwise `logits`."""
+    model's graph and a trial run; a model that does not show it is refused."""
     temperature: Annotated[float, Option(0.01, 100.0, tunable=True)] = 1.0
     """Divisor of a classifier's logits. Set it above 1 if the model is overconfident."""
     prior: Annotated[tuple[float, ...], Option(0.0)] = ()
@@ -151,18 +160,21 @@ class InferenceSettings(SettingsGroup):
     crop_fraction: Annotated[float, Option(0.0, 1.0)] = 0.0
     """Fraction of each side that a classifier keeps, around the centre, after `crop` and `fit`;
     timm calls it `crop_pct`. 0: from the model's metadata, otherwise 1."""
+    normalisation: Annotated[
+        Literal['auto', 'imagenet', 'unit', 'symmetric', 'raw'], Option(tier='main')
+    ] = 'auto'
+    """The pixels on which the model was trained. `imagenet`: its mean and std, and for a classifier
+    its centre crop; `unit`: 0 to 1; `symmetric`: -1 to 1; `raw`: 0 to 255. `scale`, `mean` and
+    `std` replace these numbers. `auto`: from the model; one that does not show it is refused."""
     scale: Annotated[float, Option(-1e9, 1e9)] = 0.0
     """Factor for each value, before `mean` and `std`. 0: 1/255 for 8-bit and 1/65535 for 16-bit
     pixels, otherwise 1."""
-    mean: Annotated[tuple[float, ...], Option(tier='main')] = ()
+    mean: tuple[float, ...] = ()
     """Subtracted after scaling: one number for all channels, or one for each. Empty: 0, or from the
     model's metadata if `scale` and `std` are not set either."""
-    std: Annotated[tuple[float, ...], Option(1e-9, tier='main')] = ()
+    std: Annotated[tuple[float, ...], Option(1e-9)] = ()
     """Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
     model's metadata if `scale` and `mean` are not set either."""
-    normalisation_assumed: bool = False
-    """Marks `scale`, `mean` and `std` as a guess of `swarm init`, of which `swarm check` and the
-    node warn. Remove it when you have compared them with the training."""
     stretch_range: bool = False
     """Stretch the values of a 16-bit or float gray image, such as a thermal one, to the range of an
     8-bit image, before `scale`, `mean` and `std`."""
@@ -191,7 +203,7 @@ class InferenceSettings(SettingsGroup):
     """Let idle threads of onnxruntime spin. The model gets a little faster, and all other nodes
     slower."""
     warm_up_runs: Annotated[int, Option(1, 100, 'runs')] = 3
-    """Test runs on zeros at start, so that the first frame is not slow."""
+    """Test runs at start, so that the first frame is not slow. There are at least 2."""
     rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True, tier='main')] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
     blind_camera: Literal['report', 'drop', 'ignore'] = 'drop'

@@ -16,6 +16,8 @@ from swarm_consensus.inference.spec import Layout, Spec
 
 # An axis as onnxruntime reports it.
 Axis = int | str | None
+# The numbers of a colour image of 4096 x 4096 pixels.
+INPUT_NUMBERS_MAX = 3 * 4096 * 4096
 
 
 @value
@@ -47,9 +49,21 @@ def input_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, .
     :param name: name of the model's input, for error messages.
     :raises ModelError: the declared pre-processing cannot fill this input.
     """
-    if spec.input.is_picture:
-        return _picture_shape(spec, name, declared)
-    return _vector_shape(spec, name, declared)
+    shape = (_picture_shape if spec.input.is_picture else _vector_shape)(spec, name, declared)
+    check_input_size(name, shape)
+    return shape
+
+
+def check_input_size(name: str, shape: Sequence[int]) -> None:
+    """Raise ModelError if an input is empty, or too large to allocate."""
+    stated = f'input {name!r} of the model has shape {format_shape(shape)}'
+    if min(shape, default=1) < 1:
+        raise ModelError(f'{stated}: the input is empty')
+    if math.prod(shape) > INPUT_NUMBERS_MAX:
+        raise ModelError(
+            f'{stated}, but at most {INPUT_NUMBERS_MAX:,} numbers are supported, as in a colour '
+            'image of 4096 x 4096 pixels: use a smaller input'
+        )
 
 
 def picture_size(spec: Spec, shape: Sequence[int]) -> tuple[int, int]:
@@ -198,8 +212,6 @@ def _vector_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int,
         shape[free[0]] = spec.input_length // fixed
     result = tuple(int(axis or 0) for axis in shape)
     length = math.prod(result)
-    if length < 1:
-        raise ModelError(f'{stated}: the input is empty')
     if spec.input_length and spec.input_length != length:
         raise ModelError(
             f'input_length is {spec.input_length}, but {stated}: set it to {length}, '

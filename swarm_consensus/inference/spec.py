@@ -46,6 +46,8 @@ class DetectorKind(Enum):
 
     AUTO = 'auto'
     YOLOV5 = 'yolov5'
+    YOLOV6 = 'yolov6'
+    YOLOV7 = 'yolov7'
     YOLOV8 = 'yolov8'
     YOLOX = 'yolox'
     END_TO_END = 'end_to_end'
@@ -60,6 +62,15 @@ class Activation(Enum):
     NONE = 'none'
     SIGMOID = 'sigmoid'
     SOFTMAX = 'softmax'
+
+
+class Normalisation(Enum):
+    """The usual ways to scale pixels for a model."""
+
+    IMAGENET = 'imagenet'
+    UNIT = 'unit'
+    SYMMETRIC = 'symmetric'
+    RAW = 'raw'
 
 
 class InputKind(Enum):
@@ -158,7 +169,7 @@ class Spec:
     """
     The settings of one model; `InferenceSettings` describes the fields.
 
-    :param activation: None infers it from the model.
+    :param activation: None infers it from the model; likewise `normalisation`.
     :param centre_crop: from `crop_fraction` or the model's files; not a parameter.
     :param auto: names of the fields that the user leaves to the model.
     """
@@ -167,6 +178,7 @@ class Spec:
     model: str
     labels: tuple[str, ...]
     model_hash: str = ''
+    exchange: str = ''
     output: str = ''
     output_kind: OutputKind = OutputKind.LOGITS
     prior: tuple[float, ...] = ()
@@ -199,7 +211,7 @@ class Spec:
     provider_options: tuple[str, ...] = ()
     engine_timeout: float = 3600.0
     crop_fraction: float = 0.0
-    normalisation_assumed: bool = False
+    normalisation: Normalisation | None = None
     centre_crop: CentreCrop = CentreCrop()
     auto: tuple[str, ...] = ()
     detect: tuple[str, ...] = ()
@@ -242,8 +254,9 @@ class Spec:
             self._check_prior()
         if self.input.is_picture:
             self._check_picture()
-        elif self.turns:
-            raise ModelError(f'rotate is for images, but input is {self.input.value}: remove it')
+        elif self.turns or self.normalisation:
+            name = 'rotate' if self.turns else 'normalisation'
+            raise ModelError(f'{name} is for images, but input is {self.input.value}: remove it')
         else:
             for name in ('mean', 'std'):
                 if len(getattr(self, name)) > 1:
@@ -318,6 +331,8 @@ class Spec:
                     f'{name} has {count} values, but color {self.color.value!r} has {channels}: '
                     'give one for all channels or one for each'
                 )
+        if self.normalisation is Normalisation.IMAGENET and self.color is Color.GRAY:
+            raise ModelError("normalisation 'imagenet' is for colour, but the model takes gray")
         if self.stretch_limits:
             if not self.stretch_range:
                 raise ModelError('stretch_limits has no effect: set stretch_range, or remove it')
@@ -382,6 +397,7 @@ _ENUMS: dict[str, type[Enum]] = {
     'task': ModelTask,
     'detector': DetectorKind,
     'activation': Activation,
+    'normalisation': Normalisation,
     'input': InputKind,
     'output_kind': OutputKind,
     'layout': Layout,

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from swarm_consensus.core.base.graph.name_rules import NameKind, name_problem
-from swarm_consensus.operations.setup.model_settings import Normalisation
+from swarm_consensus.inference.errors import MissingSettingError
+from swarm_consensus.operations.setup.model_settings import stated_setting
 
 
 def ask(question: str, default: str = '', kind: NameKind | None = None) -> str:
@@ -18,18 +17,16 @@ def ask(question: str, default: str = '', kind: NameKind | None = None) -> str:
         print(problem)
 
 
-def ask_normalisation(
-    choices: Mapping[Normalisation, str], assumed: Normalisation
-) -> Normalisation | None:
-    """Return the normalisation of a model; None if the user does not know it."""
-    print('The model does not say how its images were normalised in training:')
-    for choice, text in choices.items():
-        print(f'- {choice.value}: {text}')
-    names = [choice.value for choice in choices]
-    question = f'Its normalisation (empty: unknown, assume {assumed.value})'
-    while (answer := ask(question).lower()) not in ('', *names):
-        print(f'answer one of {", ".join(names)}, or nothing')
-    return Normalisation(answer) if answer else None
+def ask_setting(missing: MissingSettingError) -> str:
+    """Return the value of a setting that a model does not show; '' if the user does not know."""
+    print(f'About the model: {missing.reason}.')
+    for choice in missing.choices:
+        comment = stated_setting(missing.key, choice).comment
+        print(f'- {choice}: {comment}' if comment else f'- {choice}')
+    question = f'Its {missing.key} (empty: unknown)'
+    while (answer := ask(question).lower()) not in ('', *missing.choices):
+        print(f'answer one of {", ".join(missing.choices)}, or nothing')
+    return answer
 
 
 def confirm(question: str) -> bool:

@@ -21,6 +21,14 @@ from swarm_consensus.core.decide.values.types import Gossip
 from swarm_consensus.core.ros.processes.installation import install_command
 from swarm_consensus.core.settings.swarm import Swarm, Values
 from swarm_consensus.inference.accelerators.providers import CPU
+from swarm_consensus.inference.errors import (
+    FrameError,
+    InvalidOutputError,
+    MissingSettingError,
+    ModelError,
+    NonFiniteOutputError,
+    with_model,
+)
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.manifest import INFERENCE_NODE
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
@@ -34,14 +42,14 @@ class ModelFindings:
 
     :param wrong: errors about models that cannot run.
     :param doubtful: warnings about suspicious models.
-    :param assumed: warnings about models whose normalisation is not stated.
+    :param missing: those of the errors that a setting would decide.
     :param told: descriptions of the models and of what they detect in an image.
     :param run_times_s: the time for one run of each node's model, by the node's label.
     """
 
     wrong: list[str]
     doubtful: list[str]
-    assumed: list[str]
+    missing: list[MissingSettingError]
     told: list[str]
     run_times_s: dict[str, float]
 
@@ -57,18 +65,9 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         return ModelFindings([], [], [], [], {})
     try:
         from swarm_consensus.inference.detection.detector import Detector, Thresholds
-        from swarm_consensus.inference.dry_run import (
-            assumed_normalisation,
+        from swarm_consensus.inference.inspection.picture_check import (
             describe_results,
-            dry_run,
             narrow_range_warning,
-        )
-        from swarm_consensus.inference.errors import (
-            FrameError,
-            InvalidOutputError,
-            ModelError,
-            NonFiniteOutputError,
-            with_model,
         )
         from swarm_consensus.inference.loading import Network, load
         from swarm_consensus.inference.spec import Spec, spec_from
@@ -76,24 +75,27 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
         if error.name != 'onnxruntime':
             raise
         command = install_command('onnxruntime')
-        missing = f'the models were not tried, as onnxruntime is missing: {command}'
-        return ModelFindings([], [missing], [], [], {})
+        untried = f'the models were not tried, as onnxruntime is missing: {command}'
+        return ModelFindings([], [untried], [], [], {})
+
+    missing: list[MissingSettingError] = []
 
     @functools.cache
     def tried(spec: Spec) -> tuple[bool, str, Network | None]:
         try:
             # The first run is slower than the others, so the second is timed.
             network = load(replace(spec, warm_up_runs=2))
-            doubt = '' if isinstance(network, Detector) else dry_run(network)
         except ModelError as error:
+            if isinstance(error, MissingSettingError):
+                missing.append(error)
             return True, with_model(error, spec.model), None
         warnings = [network.info.fallback, *network.info.warnings]
         if picture is not None:
             # `told` reports an invalid image.
             with suppress(FrameError):
                 warnings.append(narrow_range_warning(network.spec, picture))
-        lines = [doubt, *(f'model {spec.model}: {warning}' for warning in warnings if warning)]
-        return False, '\n    '.join(filter(None, lines)), network
+        lines = [f'model {spec.model}: {warning}' for warning in warnings if warning]
+        return False, '\n    '.join(lines), network
 
     @functools.cache
     def told(spec: Spec, temperature: float, thresholds: Thresholds, sighting_score: float) -> str:
@@ -118,7 +120,6 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
 
     wrong: dict[str, list[str]] = {}
     doubtful: dict[str, list[str]] = {}
-    assumed: dict[str, list[str]] = {}
     about: dict[str, list[str]] = {}
     run_times_s: dict[str, float] = {}
     defaults = {each.name: each.default for each in INFERENCE_PARAMETERS}
@@ -136,8 +137,6 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             (wrong if fails else doubtful).setdefault(text, []).append(node.label)
         if network is None:
             continue
-        if assumption := assumed_normalisation(network):
-            assumed.setdefault(f'model {spec.model}: {assumption}', []).append(node.label)
         about.setdefault(
             told(spec, values['temperature'], limits, values['sighting_score']), []
         ).append(node.label)
@@ -145,7 +144,7 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
     return ModelFindings(
         wrong=_listed(wrong),
         doubtful=_listed(doubtful),
-        assumed=_listed(assumed),
+        missing=missing,
         told=_listed(about),
         run_times_s=run_times_s,
     )

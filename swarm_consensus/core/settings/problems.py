@@ -12,6 +12,7 @@ from swarm_consensus.core.base.names import folded
 REMOVED_SETTINGS = {
     'charge_fully': 'a robot always charges fully while the chargers limit the fleet',
     'format_max': 'a swarm always uses the newest format',
+    'normalisation_assumed': 'mean and std count as stated, so compare them with the training',
     'tasks_busy_bids': 'a busy robot bids only for tasks that need a team',
 }
 

@@ -129,6 +129,7 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
     classifier = {
         'model': model.path.name,
         'color': 'gray',
+        'normalisation': 'unit',
         'temperature': round(model.temperature, 4),
     }
     content: dict[str, Any] = {

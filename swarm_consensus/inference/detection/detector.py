@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 import math
-import time
 from typing import Any
 
 import numpy as np
@@ -13,24 +13,35 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.detection.boxes import Floats, Indices, corners_of, suppress
-from swarm_consensus.inference.detection.recognition import AnswerLayout, Output, recognise
-from swarm_consensus.inference.errors import ModelError, NonFiniteOutputError, describe_error
+from swarm_consensus.inference.detection.class_count import check_class_count
+from swarm_consensus.inference.detection.heads import FinalBoxesHead, ListedBoxesHead
+from swarm_consensus.inference.detection.layout import AnswerLayout, ModelFacts, Output
+from swarm_consensus.inference.detection.recognition import recognise
+from swarm_consensus.inference.errors import (
+    InvalidOutputError,
+    ModelError,
+    NonFiniteOutputError,
+    describe_error,
+)
 from swarm_consensus.inference.exported import (
     describe_sources,
     find_metadata,
+    with_normalisation,
     with_preprocessing,
     with_size,
 )
+from swarm_consensus.inference.inspection.trial_run import TrialRun, require_fine_scores
 from swarm_consensus.inference.labels import published_classes
-from swarm_consensus.inference.metadata import IMAGENET, Metadata
+from swarm_consensus.inference.metadata import Metadata
 from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, ModelInfo, OpenedModel
-from swarm_consensus.inference.shapes import Axis, input_shape, picture_size
+from swarm_consensus.inference.shapes import Axis, check_input_size, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
 from swarm_consensus.inference.subjects.questions import detected_classes
 
 # More candidates are too slow to compare and suggest that the threshold is too low.
 CANDIDATES_MAX = 3000
+_STRETCHING = (DetectorKind.RTDETR, DetectorKind.DETR, DetectorKind.SSD)
 
 
 @value
@@ -86,8 +97,8 @@ class Detector:
         metadata = find_metadata(opened.path, opened.properties, spec.task, not spec.labels)
         labels = spec.labels or metadata.labels
         # A config.json with another number of classes may belong to another model.
-        recorded = metadata.activation if metadata.class_count in (0, len(labels)) else None
-        metadata = replace(metadata, activation=spec.activation or recorded)
+        if metadata.class_count not in (0, len(labels)):
+            metadata = replace(metadata, activation=None)
         self._metadata = metadata
         declared = list(source.shape)
         self.batch = 1
@@ -97,27 +108,31 @@ class Detector:
         sides = metadata.sides if self.batch == 1 and _size_is_free(spec, declared) else None
         spec = with_size(_with_channels(spec, declared), declared, metadata)
         shape = input_shape(spec, source.name, declared)
-        pictures = np.zeros((shape[0] * self.batch, *shape[1:]), opened.input_dtype)
+        whole = (shape[0] * self.batch, *shape[1:])
+        check_input_size(source.name, whole)
+        pictures = np.zeros(whole, opened.input_dtype)
         self._set_input(pictures, picture_size(spec, shape))
-        known = [output.name for output in self._opened.session.get_outputs()]
-        self._names = [spec.output] if spec.output else known
-        layout = recognise(self._first_run(spec), spec.detector, labels, metadata, *self._size)
+        require_fine_scores(opened)
+        facts = ModelFacts(
+            outputs=self._first_run(spec),
+            wanted=spec.detector,
+            activation=spec.activation,
+            labels=labels,
+            metadata=metadata,
+            size=self._size,
+            selects_boxes=opened.selects_boxes,
+            head_operators=partial(_head_operators, opened),
+        )
+        layout = recognise(facts)
         self.layout = layout
-        if spec.activation and layout.kind is not DetectorKind.DETR:
+        if spec.activation and getattr(layout.head, 'activation', None) is not spec.activation:
             raise ModelError(
-                f'activation is for the layout detr, but the model has {layout.kind.value}: '
-                'remove it'
+                f'activation is for logits, but this {layout.kind.value} gives scores: remove it'
             )
         self._names = list(layout.outputs)
-        classes = published_classes(labels, spec.classes)
-        self.published = [labels[number] for number in classes]
-        self._is_published = np.isin(np.arange(len(labels)), classes)
-        self._asked = detected_classes(labels, spec.detect)
-        takes_bytes = opened.input_dtype == np.uint8
-        self.spec = _as_trained(replace(spec, labels=labels), layout, metadata, takes_bytes)
-        brightest = 255.0 if layout.kind is DetectorKind.YOLOX else 1.0
-        if metadata.pixels is not None:
-            brightest = metadata.pixels.brightest
+        spec = _as_trained(replace(spec, labels=labels), layout, metadata)
+        metadata = with_normalisation(metadata, spec, opened, layout.pixels)
+        self.spec = with_preprocessing(spec, metadata, opened.takes_bytes)
         # A grid of cells is only valid for one input size.
         self._sides = sides if layout.grid is None else None
         # Only the first image of a batch is used; the others stay empty.
@@ -126,12 +141,18 @@ class Detector:
             spec=self.spec,
             shape=shape,
             dtype=opened.input_dtype,
-            brightest=brightest,
+            brightest=metadata.pixels.brightest if metadata.pixels else 1.0,
             buffer=first,
             sides=self._sides,
         )
-        warnings = (layout.guess,) if layout.guess else ()
-        self._info = opened.info(shape, ', '.join(self._names), self._warm_up(), warnings)
+        span = self.preprocessor.span
+        trial = TrialRun(opened, self._names, self._feed, span=span, runs=spec.warm_up_runs)
+        self._check_trial(trial, facts)
+        classes = published_classes(labels, spec.classes)
+        self.published = [labels[number] for number in classes]
+        self._is_published = np.isin(np.arange(len(labels)), classes)
+        self._asked = detected_classes(labels, spec.detect)
+        self._info = opened.info(shape, ', '.join(self._names), trial.run_time_s, ())
 
     def _set_input(self, pictures: NDArray[Any], size: tuple[int, int]) -> None:
         """Feed this buffer from now on, with the other inputs that depend on its size."""
@@ -145,6 +166,7 @@ class Detector:
             # The mask may have a fixed size of its own. All ones marks every pixel as valid.
             axes = zip(others[MASK_INPUT], (self.batch, *size), strict=True)
             mask = [axis if isinstance(axis, int) else length for axis, length in axes]
+            check_input_size(MASK_INPUT, mask)
             self._feed[MASK_INPUT] = np.ones(mask, np.int64)
 
     @property
@@ -169,8 +191,6 @@ class Detector:
             parts.append(f'batch of {self.batch}, of which one is used')
         if self._sides is not None:
             parts.append('input size follows the aspect ratio of the image')
-        if layout.guess:
-            parts.append('score format guessed')
         return ', '.join([*parts, *describe_sources(self._metadata)])
 
     def run(self) -> list[NDArray[Any]]:
@@ -288,27 +308,44 @@ class Detector:
                 f'output is {spec.output!r}, but model {spec.model} has no such output: leave it '
                 f'out, or choose one of {", ".join(known)}'
             )
+        names = [spec.output] if spec.output else known
         try:
-            answers = self._opened.run(self._names, self._feed)
+            answers = self._opened.run(names, self._feed)
         except Exception as error:
             raise ModelError(
                 f'model {spec.model} fails on an all-zero test input: {describe_error(error)}'
             ) from error
         return [
             Output(name, answer)
-            for name, answer in zip(self._names, answers, strict=True)
+            for name, answer in zip(names, answers, strict=True)
             # Lists and mappings cannot be detector outputs.
             if isinstance(answer, np.ndarray) and answer.dtype.kind in 'fiu'
         ]
 
-    def _warm_up(self) -> float:
-        """Warm up memory and kernels; return the fastest run time in seconds."""
-        quickest = math.inf
-        for _ in range(max(1, self.spec.warm_up_runs)):
-            begun = time.perf_counter()
-            self.run()
-            quickest = min(quickest, time.perf_counter() - begun)
-        return quickest
+    def _check_trial(self, trial: TrialRun, facts: ModelFacts) -> None:
+        """Raise ModelError if the labels do not fit the classes, or the model cannot see."""
+        head = self.layout.head
+        if isinstance(head, (FinalBoxesHead, ListedBoxesHead)):
+            first_class = head.first_class if isinstance(head, ListedBoxesHead) else 0
+            # RT-DETR and D-FINE, which take the size of the image, number the classes without gaps.
+            may_have_gaps = self.layout.kind is DetectorKind.SSD and SIZE_INPUT not in self._feed
+            check_class_count(facts, trial, first_class=first_class, may_have_gaps=may_have_gaps)
+        try:
+            trial.require_sight(self._all_scores, 'scores')
+        except InvalidOutputError as error:
+            raise ModelError(f'on a test image, {error}: check how it was exported') from error
+
+    def _all_scores(self, outputs: Sequence[NDArray[Any]]) -> NDArray[Any]:
+        """Return the scores of one trial run; NaN if they, or all their boxes, are not numbers."""
+        answers = [output[0] for output in outputs] if self.layout.batched else outputs
+        head = self.layout.head
+        try:
+            candidates = head.candidates(answers, 0.0)
+        except NonFiniteOutputError:
+            return np.array([np.nan])
+        if len(candidates.boxes) and not np.isfinite(candidates.boxes).all(axis=1).any():
+            return np.array([np.nan])
+        return head.label_scores(answers, range(len(self.spec.labels)))
 
 
 def _size_is_free(spec: Spec, declared: Sequence[Axis]) -> bool:
@@ -329,12 +366,12 @@ def _with_channels(spec: Spec, declared: Sequence[Axis]) -> Spec:
     return spec
 
 
-def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata, takes_bytes: bool) -> Spec:
-    """Fill unset preprocessing options with the defaults for this kind of network."""
+def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata) -> Spec:
+    """Fill in the geometry and the colours that are usual for this kind of network."""
     kind = layout.kind
     if 'fit' in spec.auto:
         # Networks without a grid use fixed anchor boxes or learned attention.
-        if layout.grid is None and kind is not DetectorKind.END_TO_END:
+        if layout.grid is None and kind in _STRETCHING:
             fit = Fit.STRETCH
         elif kind is DetectorKind.YOLOX or metadata.pads_corner:
             fit = Fit.LETTERBOX_CORNER
@@ -343,6 +380,9 @@ def _as_trained(spec: Spec, layout: AnswerLayout, metadata: Metadata, takes_byte
         spec = replace(spec, fit=fit)
     if 'color' in spec.auto and kind is DetectorKind.YOLOX and spec.color is Color.RGB:
         spec = replace(spec, color=Color.BGR)
-    if metadata.pixels is None and layout.imagenet:
-        metadata = replace(metadata, pixels=IMAGENET)
-    return with_preprocessing(spec, metadata, takes_bytes)
+    return spec
+
+
+def _head_operators(opened: OpenedModel, output: str) -> frozenset[str]:
+    graph = opened.read_graph()
+    return graph.head_operators(output) if graph else frozenset()

@@ -63,12 +63,14 @@ class TableHead:
     Single output with a box, optional objectness and per-label scores for each candidate.
 
     :param across: whether candidates are columns instead of rows.
+    :param first: column of the first label.
     :param objectness: whether an objectness follows the box; it multiplies each score.
     :param multi_label: see `_labelled`.
     """
 
     labels: int
     across: bool = False
+    first: int = 4
     objectness: bool = False
     activation: Activation = Activation.NONE
     multi_label: bool = False
@@ -76,8 +78,7 @@ class TableHead:
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
         table = self._rows(answers)
-        first = 5 if self.objectness else 4
-        scores = table[:, first : first + self.labels]
+        scores = table[:, self.first : self.first + self.labels]
         # No score exceeds the objectness, so filter on that single value first.
         best = table[:, 4] if self.objectness else scores.max(axis=1)
         rows = above(best, score_min, self.activation)
@@ -93,8 +94,7 @@ class TableHead:
     def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
         """See Head."""
         table = self._rows(answers)
-        first = 5 if self.objectness else 4
-        scores = activated(table[:, first:][:, classes], self.activation)
+        scores = activated(table[:, self.first :][:, classes], self.activation)
         return scores * activated(table[:, 4:5], self.activation) if self.objectness else scores
 
     def _rows(self, answers: Answers) -> NDArray[Any]:
@@ -106,11 +106,18 @@ class TableHead:
 class FinalBoxesHead:
     """Single output with the final boxes: corners, score and class of each."""
 
+    box_column: int = 0
+    score_column: int = 4
+    class_column: int = 5
+
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
         table = as_single(answers[0])
-        rows = above(table[:, 4], score_min, Activation.NONE)
-        return Candidates(table[rows, :4], table[rows, 4], as_integers(table[rows, 5]), rows)
+        rows = above(table[:, self.score_column], score_min, Activation.NONE)
+        found = table[rows]
+        boxes = found[:, self.box_column : self.box_column + 4]
+        classes = as_integers(found[:, self.class_column])
+        return Candidates(boxes, found[:, self.score_column], classes, rows)
 
     def label_scores(self, answers: Answers, classes: Sequence[int]) -> NDArray[Any]:
         """See Head."""

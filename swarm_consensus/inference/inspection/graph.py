@@ -2,13 +2,15 @@
 Reads both ends of an ONNX graph: how it scales its input, and what computes its outputs.
 
 It needs the package onnx, which is slow to import and reads embedded weights into memory. A node
-uses it only for a single output that may be a logit, and to explain a failure.
+uses it only where a trial run leaves a doubt, and to explain a failure.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+import math
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -25,8 +27,11 @@ from swarm_consensus.inference.inspection.kinds import (
 )
 from swarm_consensus.inference.spec import OutputKind
 
+if TYPE_CHECKING:
+    import onnxruntime
+
 # Operators that change only the shape or the type of their first input.
-_TRANSPARENT = frozenset(
+TRANSPARENT = frozenset(
     (
         *('Cast', 'DequantizeLinear', 'Dropout', 'Flatten', 'Identity', 'QuantizeLinear'),
         *('Reshape', 'Squeeze', 'Transpose', 'Unsqueeze'),
@@ -38,26 +43,34 @@ _HEADS = {
     'Sigmoid': OutputKind.SCORES,
 }
 _LINEAR = frozenset(('Add', 'Conv', 'Gemm', 'MatMul', *_HEADS))
+_LAYERS = frozenset(
+    (
+        *('Conv', 'ConvInteger', 'ConvTranspose', 'Gemm', 'MatMul', 'MatMulInteger'),
+        *('QGemm', 'QLinearConv', 'QLinearMatMul'),
+    )
+)
 _FLOATS = (TensorProto.FLOAT, TensorProto.FLOAT16, TensorProto.DOUBLE)
 _CHANNELS_MAX = 3
+_LOG_FATAL = 4
 
 
 class ModelGraph:
     """
     The graph of a model file, without its external weights.
 
+    :param content: ONNX bytes to use instead of the file.
     :raises ModelError: the file is not an ONNX model.
-    :ivar producer: the name of the exporter, such as `pytorch`.
     :ivar properties: the metadata of the file.
     """
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, content: bytes | None = None) -> None:
         try:
-            model = onnx.load(str(path), format='protobuf', load_external_data=False)
+            model = onnx.load_from_string(path.read_bytes() if content is None else content)
         except Exception as error:  # protobuf's errors have no common type.
             raise ModelError(f'{path} is not an ONNX model: {describe_error(error)}') from error
         graph = model.graph
-        self.producer: str = model.producer_name
+        self._path = path
+        self._model = model
         self.properties = {entry.key: entry.value for entry in model.metadata_props}
         self._nodes = list(graph.node)
         self._sources = {name: node for node in graph.node for name in node.output}
@@ -106,6 +119,60 @@ class ModelGraph:
         """Return the meaning of an output that ends in an activation, otherwise None."""
         return _HEADS.get(self.last_operator(output))
 
+    def source(self, name: str) -> onnx.NodeProto | None:
+        """Return the node that computes a tensor; None for an input or a weight."""
+        return self._sources.get(name)
+
+    def head_operators(self, output: str) -> frozenset[str]:
+        """Return the operators between the last layers and an output."""
+        operators = set()
+        pending = [output]
+        seen = {output}
+        while pending:
+            node = self._sources.get(pending.pop())
+            if node is not None and node.op_type not in _LAYERS:
+                operators.add(node.op_type)
+                pending += set(node.input) - seen
+                seen.update(node.input)
+        return frozenset(operators)
+
+    def session_for(self, names: Sequence[str]) -> onnxruntime.InferenceSession | None:
+        """Return a session whose outputs are these inner tensors; None if the CPU cannot run it."""
+        import onnxruntime
+        from onnxruntime.capi import onnxruntime_pybind11_state as errors
+
+        model = onnx.ModelProto()
+        model.CopyFrom(self._model)
+        # The later nodes may need an accelerator. The nodes of a graph are sorted topologically.
+        last = max(
+            (n for n, node in enumerate(self._nodes) if not set(node.output).isdisjoint(names)),
+            default=-1,
+        )
+        del model.graph.node[last + 1 :]
+        del model.graph.output[:]
+        model.graph.output.extend(onnx.ValueInfoProto(name=name) for name in names)
+        options = onnxruntime.SessionOptions()
+        options.intra_op_num_threads = 1
+        options.log_severity_level = _LOG_FATAL
+        onnx.load_external_data_for_model(model, str(self._path.parent))
+        if model.ByteSize() > onnx.checker.MAXIMUM_PROTOBUF:
+            return None
+        content = model.SerializeToString()
+        try:
+            return onnxruntime.InferenceSession(content, options, ['CPUExecutionProvider'])
+        except (errors.Fail, errors.InvalidGraph, errors.NotImplemented):
+            return None
+
+    def small_constant(self, name: str) -> NDArray[Any] | None:
+        """Return a constant with one value, or one for each colour; None for other tensors."""
+        tensor = self._constants.get(name)
+        node = self._sources.get(name)
+        if node is not None and node.op_type == 'Constant':
+            tensor = next((each.t for each in node.attribute if each.name == 'value'), None)
+        if tensor is None or math.prod(tensor.dims) not in (1, _CHANNELS_MAX):
+            return None
+        return np.asarray(numpy_helper.to_array(tensor, str(self._path.parent))).reshape(-1)
+
     def brightest_pixel(self) -> float | None:
         """Return the value of white, 1 or 255, if the graph visibly normalises its input."""
         factor, offset = self._input_scaling()
@@ -127,7 +194,7 @@ class ModelGraph:
             if node is None or not node.input:
                 break
             name = node.input[0]
-            if node.op_type not in _TRANSPARENT:
+            if node.op_type not in TRANSPARENT:
                 return node.op_type, name
         return '', ''
 
@@ -140,9 +207,9 @@ class ModelGraph:
         for node in self._nodes:
             if name not in node.input or node.op_type == 'Shape':
                 continue
-            if node.op_type not in _TRANSPARENT:
+            if node.op_type not in TRANSPARENT:
                 others = [each for each in node.input if each != name]
-                constant = self._channel_values(others[0]) if len(others) == 1 else None
+                constant = self.small_constant(others[0]) if len(others) == 1 else None
                 operator = node.op_type
                 if constant is None or (operator in ('Sub', 'Div') and node.input[0] != name):
                     break
@@ -156,18 +223,6 @@ class ModelGraph:
                     break
             name = node.output[0]
         return factor, offset
-
-    def _channel_values(self, name: str) -> NDArray[Any] | None:
-        """Return a constant with one value, or one for each colour; None for other tensors."""
-        tensor = self._constants.get(name)
-        node = self._sources.get(name)
-        if node is not None and node.op_type == 'Constant':
-            tensor = next((each.t for each in node.attribute if each.name == 'value'), None)
-        if tensor is None or tensor.data_location == TensorProto.EXTERNAL:
-            return None
-        if tensor.data_type not in _FLOATS or np.prod(tensor.dims) not in (1, _CHANNELS_MAX):
-            return None
-        return np.asarray(numpy_helper.to_array(tensor), np.float64).reshape(-1)
 
 
 def _port(declared: onnx.ValueInfoProto, is_linear: bool | None) -> Port:

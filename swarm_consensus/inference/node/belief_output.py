@@ -15,7 +15,6 @@ from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.likelihood import rule_for
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
 from swarm_consensus.inference.subjects.presence import PresenceFilter
 from swarm_consensus.inference.subjects.questions import grouped
@@ -41,7 +40,6 @@ class BeliefOutput:
         self._node = node
         self._numbers = numbers
         self._belief = Belief(robot=robot)
-        self._assumption = ''
         self._presence = {subject: PresenceFilter() for subject in grouped(model.spec.detect)}
         self._scenes = SceneFilter()
         self.set_model(model)
@@ -60,12 +58,6 @@ class BeliefOutput:
         self._rule = rule_for(spec)
         self._labels = list(spec.answers)
         self._belief.labels_hash = labels_hash(spec.answers)
-        if not isinstance(model, LoadedModel):
-            return
-        # New parameters for the same graph would repeat the warning.
-        if model.assumption not in ('', self._assumption):
-            self._node.get_logger().warning(f'model {spec.model}: {model.assumption}')
-        self._assumption = model.assumption
 
     def on_inference_start(self, arrival: Arrival) -> None:
         """Do nothing; the result depends only on the image."""

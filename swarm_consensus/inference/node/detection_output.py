@@ -18,7 +18,6 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
-from swarm_consensus.inference.dry_run import assumed_normalisation
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
@@ -57,8 +56,6 @@ class DetectionOutput:
         self._refused_before = 0
         self._reason = ''
         self._recent = RecentResults()
-        if assumption := assumed_normalisation(model):
-            node.get_logger().warning(f'model {model.spec.model}: {assumption}')
         overriding = QoSOverridingOptions.with_default_policies
         self._publisher = node.create_lifecycle_publisher(
             Detection2DArray,

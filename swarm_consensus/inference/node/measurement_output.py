@@ -27,8 +27,6 @@ class MeasurementOutput:
     def __init__(self, node: ManagedNode, robot: str, model: Regressor) -> None:
         self._node = node
         self._measurement = Measurement(robot=robot, names=list(model.spec.numbers))
-        if model.assumption:
-            node.get_logger().warning(f'model {model.spec.model}: {model.assumption}')
         self._publisher = node.create_lifecycle_publisher(
             Measurement,
             'measurement',

@@ -16,9 +16,9 @@ import numpy as np
 import psutil
 
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.inference.detection.detector import Detector, Thresholds
-from swarm_consensus.inference.dry_run import dry_run
+from swarm_consensus.inference.detection.detector import Thresholds
 from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.inspection.lazy_graph import read_graph
 from swarm_consensus.inference.likelihood import as_logits
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.model import LoadedModel
@@ -33,7 +33,7 @@ from swarm_consensus.inference.trial import HeldOut, load_held_out, rejection_re
 FAST_S = 0.1
 SLOWER_MAX = 2.0
 # A held-out batch is preprocessed, and so fits only a model with the same of these settings.
-_PREPROCESSING = attrgetter('layout', 'color', 'scale', 'mean', 'std')
+_PREPROCESSING = attrgetter('layout', 'color', 'normalisation', 'scale', 'mean', 'std')
 
 _Values = Mapping[str, Any]
 # Writes one message into the input of a model; raises FrameError.
@@ -43,8 +43,6 @@ _Feed = Callable[[Network], None]
 def checked_model(values: _Values, feeds: Sequence[_Feed]) -> tuple[Network, list[list[str]]]:
     """Return a model, and its labels for each message; raise ModelError if it fails."""
     model = load(spec_of(values))
-    if not isinstance(model, Detector) and not feeds:
-        dry_run(model)
     answers = []
     for feed in feeds:
         try:
@@ -95,8 +93,8 @@ def compare(
         found.append(_fitted_key('sighting_score', SIGHTING_SCORE, new, running, stated))
     if isinstance(model, LoadedModel) and isinstance(old_model, LoadedModel):
         found.append(_fitted_key('temperature', 1.0, new, running, stated))
-        if 'output_kind' not in stated:
-            found.append(_output_doubt(model, old_model))
+        if 'output_kind' not in (*stated, *model.spec.auto):
+            _check_output_kind(model, old_model)
     return ', '.join(filter(None, [*found, model.info.fallback, *model.info.warnings]))
 
 
@@ -118,39 +116,29 @@ def _fitted_key(
     return f'{key} {new[key]:g} from swarm.yaml (now {running[key]:g})'
 
 
-def _output_doubt(model: LoadedModel, old_model: LoadedModel) -> str:
-    """Return a warning about `output_kind`; raise ModelError if it suited only the old file."""
+def _check_output_kind(model: LoadedModel, old_model: LoadedModel) -> None:
+    """Raise ModelError if the `output_kind` of swarm.yaml suited only the old file."""
     kind = model.spec.output_kind
-    doubt = dry_run(model)
-    # The sum of the outputs shows whether they are probabilities. Nothing shows it for these.
-    is_unchecked = kind is OutputKind.SCORES or (
-        kind is OutputKind.PROBABILITIES and model.has_single_output
-    )
-    if not (doubt or is_unchecked):
-        return ''
     ending = _graph_ending(model)
     if (kind, ending) == (old_model.spec.output_kind, _graph_ending(old_model)):
-        return doubt
-    if doubt and ending is not None:
-        raise ModelError(f'{doubt}, with `--set output_kind=...`')
-    if is_unchecked and ending is None:
-        raise ModelError(
-            f'output_kind is {kind.value!r}, but it does not end in a Sigmoid: say what it gives, '
-            'as in `--set output_kind=logits`'
-        )
-    return doubt
+        return
+    is_single = model.has_single_output and kind is OutputKind.PROBABILITIES
+    stated = OutputKind.SCORES if is_single else kind
+    # Logits and the logarithms of probabilities give the same beliefs.
+    alike = {None, OutputKind.LOGITS, OutputKind.LOG_PROBABILITIES}
+    # The trial run has shown that probabilities sum to 1.
+    if stated in (ending, OutputKind.PROBABILITIES) or {stated, ending} <= alike:
+        return
+    raise ModelError(
+        f'output_kind is {kind.value!r}, but it ends in another way than the running file: say '
+        f'what it gives, as in `--set output_kind={(ending or OutputKind.LOGITS).value}`'
+    )
 
 
 def _graph_ending(model: LoadedModel) -> OutputKind | None:
     """Return the meaning of the output by the activation that ends the graph, if there is one."""
-    # Imported late, because most trials never need the package onnx.
-    from swarm_consensus.inference.inspection.graph import ModelGraph
-
-    try:
-        return ModelGraph(model.info.path).output_kind(model.info.output_name)
-    except ModelError:
-        # onnxruntime also loads its own format.
-        return None
+    graph = read_graph(model.info.path)
+    return graph.output_kind(model.info.output_name) if graph else None
 
 
 def _labels_seen(model: Network, values: _Values) -> list[str]:

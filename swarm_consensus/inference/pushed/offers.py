@@ -32,6 +32,7 @@ FILE_SETTINGS = (
     'resize',
     'fit',
     'crop_fraction',
+    'normalisation',
     'scale',
     'mean',
     'std',

@@ -19,25 +19,27 @@ from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.exported import find_metadata, recorded_pixels
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.inference.metadata import Metadata
+from swarm_consensus.inference.metadata import RAW, UNIT, Metadata
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.model_files import NotOnnxError, read_graph_file
 from swarm_consensus.inference.node.validation import validate_inference
 from swarm_consensus.inference.pushed.offers import FileOffer, file_settings
 from swarm_consensus.inference.regression import Regressor
-from swarm_consensus.inference.spec import CentreCrop, ModelTask, Spec
+from swarm_consensus.inference.spec import CentreCrop, ModelTask, Normalisation, Spec
 
-NORMALISATION = ('scale', 'mean', 'std')
+_NUMBERS: dict[str, Any] = {'scale': 0.0, 'mean': [], 'std': []}
+_NORMALISATION = ('normalisation', *_NUMBERS)
 # The parameters that a file's metadata can fill in.
 _RECORDED = ('color', 'input_width', 'input_height', 'resize', 'fit', 'mean', 'std')
 _PARAMETERS = (
     *_RECORDED,
-    *('scale', 'layout', 'input_length', 'crop_fraction', 'stretch_range', 'stretch_limits'),
+    *('normalisation', 'scale', 'layout', 'input_length', 'crop_fraction'),
+    *('stretch_range', 'stretch_limits'),
 )
 # A field of `Spec` that travels with the parameters.
 _CENTRE_CROP = 'centre_crop'
 _ERROR_CHARACTERS_MAX = 200
-_REMEDY = 'put its config.json beside it, or give `--set mean=... --set std=...`'
+_REMEDY = 'put its config.json beside it, or give `--set normalisation=...`, or mean and std'
 
 _Values = Mapping[str, Any]
 
@@ -86,11 +88,14 @@ class FilePreprocessing:
     def __init__(self, original: _Values, offer: FileOffer) -> None:
         self._original = original
         self.stated = file_settings(offer.settings)
-        self.values = {**original, **offer.overrides()}
+        if 'normalisation' in self.stated:
+            # The numbers of swarm.yaml would replace it.
+            self.stated = _NUMBERS | self.stated
+        self.values = {**original, **offer.overrides(), **self.stated}
         spec = spec_of(self.values)
         self._name = Path(spec.model).name
         self._metadata = _read_metadata(spec)
-        self._states_normalisation = any(name in self.stated for name in NORMALISATION)
+        self._states_normalisation = any(name in self.stated for name in _NORMALISATION)
         self._keeps = not (self._states_normalisation or _has_own(self._metadata, spec.task))
         self._kept = _decode(offer.kept if self._keeps else '')
         self.values |= _overrides(self._kept) | self.stated
@@ -112,11 +117,15 @@ class FilePreprocessing:
             for name in _RECORDED:
                 if getattr(model.spec, name) != getattr(declared, name):
                     parameters[name] = getattr(model.spec, name)
+            is_stated = model.spec.normalises or model.spec.normalisation is not None
+            if metadata.pixels == UNIT and not is_stated and not _takes_integers(model):
+                parameters['normalisation'] = Normalisation.UNIT
             sources.append(self._own_source())
         has_centre_crop = model.spec.centre_crop != CentreCrop() and (
             is_recorded or _CENTRE_CROP in self.values
         )
-        brightest = metadata.pixels.brightest if metadata.pixels and not model.spec.scale else 1.0
+        is_scaled = model.spec.scale or model.spec.normalisation
+        brightest = metadata.pixels.brightest if metadata.pixels and not is_scaled else 1.0
         is_complete = math.isclose(brightest, 1.0, rel_tol=1e-4) and metadata.sides is None
         if is_complete and not (parameters or has_centre_crop):
             return ''
@@ -168,21 +177,20 @@ class FilePreprocessing:
         """Return the part of a verdict that says what this file's model gets, and from where."""
         spec = model.spec
         used = [
-            f'{name} {_numbers(getattr(spec, name))}'
-            for name in NORMALISATION
-            if getattr(spec, name)
+            f'{name} {_numbers(getattr(spec, name))}' for name in _NUMBERS if getattr(spec, name)
         ]
         if self._states_normalisation:
             source = 'from --set'
-        elif any(name in self._kept.parameters for name in NORMALISATION):
+        elif any(name in self._kept.parameters for name in _NORMALISATION):
             source = f'kept from {self._kept.source}'
-        elif any(self._original[name] for name in NORMALISATION):
+        elif spec.normalisation or any(self._original[name] for name in _NUMBERS):
             source = 'from swarm.yaml'
         elif self._metadata.pixels is not None:
             source = f'from {self._own_source()}'
         else:
             source = 'by default'
-        parts = [f'{", ".join(used) or "no mean or std"} {source}']
+        unscaled = f'normalisation {spec.normalisation.value}' if spec.normalisation else ''
+        parts = [f'{", ".join(used) or unscaled or "no mean or std"} {source}']
         if spec.input.is_picture:
             fraction = spec.centre_crop.fraction
             centre = f' to {fraction:.3g}' if fraction < 1.0 else ''
@@ -204,9 +212,12 @@ class FilePreprocessing:
     def _is_overridden(self, spec: Spec) -> bool:
         """Return whether swarm.yaml contradicts the normalisation that the file records."""
         pixels = recorded_pixels(self._metadata, spec.color)
-        is_in_yaml = self._original['mean'] or self._original['std']
+        is_in_yaml = self._original['mean'] or self._original['std'] or spec.normalisation
         if pixels is None or self._states_normalisation or not is_in_yaml:
             return False
+        is_raw = spec.normalisation is Normalisation.RAW
+        if spec.normalisation and is_raw != math.isclose(pixels.brightest, RAW.brightest):
+            return True
         pairs = ((spec.mean or 0.0, pixels.mean or 0.0), (spec.std or 1.0, pixels.std or 1.0))
         return not all(np.allclose(used, recorded, atol=1e-3) for used, recorded in pairs)
 
@@ -258,8 +269,11 @@ def _input_kind(model: Network) -> str:
         network = 'a regression'
     else:
         network = 'a classifier' if isinstance(model, LoadedModel) else model.layout.kind.value
-    takes_floats = model.preprocessor.buffer.dtype.kind == 'f'
-    return f'{network} with {"float" if takes_floats else "integer"} input'
+    return f'{network} with {"integer" if _takes_integers(model) else "float"} input'
+
+
+def _takes_integers(model: Network) -> bool:
+    return model.preprocessor.buffer.dtype.kind != 'f'
 
 
 def _numbers(given: float | tuple[float, ...]) -> str:

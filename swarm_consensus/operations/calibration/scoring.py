@@ -8,7 +8,6 @@ import numpy as np
 
 from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.detection.detector import Detector
-from swarm_consensus.inference.dry_run import assumed_normalisation
 from swarm_consensus.inference.errors import FrameError, InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.images.stillness import Novelty
 from swarm_consensus.inference.pixels import Pixels
@@ -33,8 +32,7 @@ class SubjectScorer:
         self._note = note
         self._subject = entry.answered(subject)
         self._detector = Detector(spec_from({**entry.values, 'warm_up_runs': 1}))
-        warnings = (assumed_normalisation(self._detector), *self._detector.info.warnings)
-        for warning in filter(None, warnings):
+        for warning in self._detector.info.warnings:
             note(f'{entry.name}: {warning}')
 
     def score(self, pixels: Pixels) -> float:

@@ -207,8 +207,6 @@ def _presence(new: NewSwarm) -> list[str]:
 
 
 def _model_line(setting: ModelSetting) -> str:
-    if not setting.key:
-        return f'    # {setting.comment}'
     value = setting.value
     text = _scalar(value) if isinstance(value, str) else json.dumps(value)
     line = f'    {"#" if setting.is_offer else ""}{setting.key}: {text}'

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
+import re
 from typing import Any
 
 import numpy as np
@@ -15,6 +16,8 @@ Axis = int | str
 
 OPSET = 17
 IR_VERSION = 9  # the newest version that our oldest supported onnxruntime reads
+# The metadata by which a model states that it takes pixels from 0 to 1.
+UNIT_PIXELS = {'Image.NominalPixelRange': 'Normalized_0_1'}
 
 
 def save_model(
@@ -81,7 +84,9 @@ def passing_model(path: Path, shape: Sequence[Axis], kind: int = TensorProto.FLO
     return save_model(path, nodes, [value('x', shape, kind)], [value('y', shape)])
 
 
-def mean_colour_model(path: Path, shape: Sequence[Axis]) -> Path:
+def mean_colour_model(
+    path: Path, shape: Sequence[Axis], properties: Mapping[str, str] = UNIT_PIXELS
+) -> Path:
     """Write a model that returns 10 times the mean of each channel of an NCHW image."""
     nodes = [
         helper.make_node('GlobalAveragePool', ['x'], ['mean']),
@@ -89,7 +94,8 @@ def mean_colour_model(path: Path, shape: Sequence[Axis]) -> Path:
         helper.make_node('Mul', ['flat', 'ten'], ['y']),
     ]
     ten = numpy_helper.from_array(np.array(10.0, np.float32), 'ten')
-    return save_model(path, nodes, [value('x', shape)], [value('y', [shape[0], shape[1]])], [ten])
+    save_model(path, nodes, [value('x', shape)], [value('y', [shape[0], shape[1]])], [ten])
+    return with_properties(path, properties)
 
 
 def answering_model(
@@ -99,21 +105,49 @@ def answering_model(
     properties: Mapping[str, str] | None = None,
     *,
     kind: int = TensorProto.FLOAT,
+    is_constant: bool = False,
 ) -> Path:
     """
-    Write a model that returns the same outputs for every image.
+    Write a model that returns nearly the same outputs for every image.
 
-    :param answers: constant value of each output, by name.
+    A constant model is refused, so a bright image changes the last digits of all but the classes.
+
+    :param answers: the value of each output for a black image, by name.
     :param properties: metadata properties of the model file.
     """
-    nodes, weights, outputs = [], [], []
+    nodes = [
+        helper.make_node('Cast', ['images'], ['pixels'], to=TensorProto.FLOAT),
+        helper.make_node('ReduceMean', ['pixels'], ['mean'], keepdims=0),
+        helper.make_node('Cos', ['mean'], ['cosine']),
+        helper.make_node('Sub', ['cosine', 'one'], ['change']),
+    ]
+    weights = [numpy_helper.from_array(np.float32(1), 'one')]
+    outputs = []
     for name, answer in answers.items():
         weights.append(numpy_helper.from_array(answer, f'{name}_constant'))
-        nodes.append(helper.make_node('Identity', [f'{name}_constant'], [name]))
-        outputs.append(value(name, answer.shape, weights[-1].data_type))
+        dtype = weights[-1].data_type
+        outputs.append(value(name, answer.shape, dtype))
+        if is_constant or answer.dtype.kind != 'f':
+            nodes.append(helper.make_node('Identity', [f'{name}_constant'], [name]))
+            continue
+        varies = np.isfinite(answer) & (answer != np.rint(answer))
+        if not varies.any() and not re.search('class|label|num|indices', name):
+            varies = np.isfinite(answer)
+        gains = np.where(varies, answer * (2e-3 if answer.dtype == np.float16 else 4e-6), 0)
+        weights.append(numpy_helper.from_array(gains.astype(answer.dtype), f'{name}_gains'))
+        nodes += [
+            helper.make_node('Cast', ['change'], [f'{name}_factor'], to=dtype),
+            helper.make_node('Mul', [f'{name}_gains', f'{name}_factor'], [f'{name}_change']),
+            helper.make_node('Add', [f'{name}_constant', f'{name}_change'], [name]),
+        ]
     save_model(path, nodes, [value('images', shape, kind)], outputs, weights)
+    return with_properties(path, properties or {})
+
+
+def with_properties(path: Path, properties: Mapping[str, str]) -> Path:
+    """Replace the metadata of a model."""
     model = onnx.load(str(path))
-    helper.set_model_props(model, dict(properties or {}))
+    helper.set_model_props(model, dict(properties))
     onnx.save(model, str(path))
     return path
 

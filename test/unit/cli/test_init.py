@@ -12,6 +12,7 @@ import tempfile
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 import pytest
+from swarm_testing.onnx_models import mean_colour_model
 
 from swarm_consensus.cli import init
 from swarm_consensus.cli.main import main
@@ -79,7 +80,8 @@ def test_any_file_gives_labels_and_their_numbers_stay(monkeypatch: pytest.Monkey
 
 
 def test_questions_are_repeated_until_the_answer_is_valid(monkeypatch: pytest.MonkeyPatch) -> None:
-    answers = ['my team', 'red', 'a,b,c', 'maybe', 'Y', '', 'objects.onnx', 'kind', 'a,b,c,d']
+    answers = ['my team', 'red', 'a,b,c', 'maybe', 'Y', '', 'plain.onnx', 'kind', 'a,b,c']
+    mean_colour_model(Path('plain.onnx'), [1, 3, 8, 8], {})
     monkeypatch.setattr(
         sys, 'stdin', Keyboard('\n'.join([*answers, '', 'y', 'caffe', 'symmetric', '']))
     )
@@ -87,7 +89,7 @@ def test_questions_are_repeated_until_the_answer_is_valid(monkeypatch: pytest.Mo
     swarm = load_swarm('swarm.yaml')
     assert (swarm.name, swarm.network.link, list(swarm.subjects)) == ('red', 'private', ['kind'])
     assert 'worker: nav2' in swarm.file.read_text()
-    assert swarm.robots[0].inference[0].parameters['mean'] == [0.5]
+    assert swarm.robots[0].inference[0].parameters['normalisation'] == 'symmetric'
 
 
 def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -113,7 +115,7 @@ def test_unanswered_questions_write_nothing(monkeypatch: pytest.MonkeyPatch) -> 
         (['--normalisation', 'unit'], 'needs --model'),
         ([*CLASSIFIER, '--detector'], 'looks like a classifier'),
         ([*DETECTOR[:2], '--subject', 'kind'], 'leave out --subject'),
-        ([*DETECTOR[:2], '--normalisation', 'unit'], 'is for a classifier'),
+        ([*DETECTOR[:2], '--output-kind', 'logits'], 'is for a classifier'),
     ],
 )
 def test_init_rejects_invalid_input_with_a_reason(

@@ -1,4 +1,4 @@
-"""`swarm init` writes what the graph of a model shows, and names what it assumes."""
+"""`swarm init` writes what the graph of a model shows, and assumes nothing."""
 
 from __future__ import annotations
 
@@ -21,6 +21,7 @@ from swarm_consensus.cli.main import main
 from swarm_consensus.core.ros.processes.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.compressed import decode_file
+from swarm_consensus.inference.detection.boxes import grid_of
 from swarm_consensus.inference.likelihood import LikelihoodRule
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.validation import validate_inference
@@ -37,6 +38,7 @@ GAIN = 4
 MEAN = np.array([0.485, 0.456, 0.406])
 STD = np.array([0.229, 0.224, 0.225])
 UNSTATED = 'nothing states its normalisation'
+UNIT = ('--normalisation', 'unit')
 
 Capture = pytest.CaptureFixture[str]
 
@@ -53,7 +55,6 @@ def write_classifier(
     *,
     first: Sequence[tuple[str, object]] = (),
     shape: Sequence[int | str] | None = None,
-    producer: str = '',
 ) -> None:
     """
     Write m.onnx, which multiplies the mean colour by a matrix.
@@ -78,9 +79,7 @@ def write_classifier(
         options = {'to': TensorProto.FLOAT} if operator == 'Cast' else {}
         nodes.append(helper.make_node(operator, inputs, [f't{n + 1}'], **options))
     ends = [value('t0', [1, 3, 8, 8])], [value(f't{len(steps)}', shape)]
-    model = onnx.load(str(save_model(Path('m.onnx'), nodes, *ends, constants)))
-    model.producer_name = producer
-    onnx.save(model, 'm.onnx')
+    save_model(Path('m.onnx'), nodes, *ends, constants)
 
 
 def init(*words: str, labels: str = 'closed,open') -> int:
@@ -119,12 +118,12 @@ def warnings_of_check(capsys: Capture, *words: str) -> str:
         (ONE, ['Sigmoid', 'Reshape'], [1]),
         (ONE, ['Sigmoid', 'Reshape'], ['n', 1]),
         (ONE, ['Sigmoid', 'Squeeze'], []),
-        (ONE, ['Identity'], [1, 1]),
     ],
 )
 def test_each_head_gives_the_probability_of_the_model(weights, last, shape) -> None:
     write_classifier(weights, last, shape=shape)
-    assert init() == 0
+    assert init(*UNIT) == 0
+    assert 'output_kind' not in Path('swarm.yaml').read_text()
     model = loaded()
     assert logit_of_open(model) == pytest.approx(LOGIT, abs=1e-3)
     batch = HeldOut(model.preprocessor.buffer.reshape(1, -1).copy(), np.array([1]))
@@ -138,7 +137,7 @@ def test_single_sigmoid_needs_no_setting_and_a_wrong_one_is_refused(capsys: Capt
     for kind in ('auto', 'scores'):
         assert logit_of_open(loaded(output_kind=kind)) == pytest.approx(LOGIT, abs=1e-3)
     file = Path('swarm.yaml')
-    file.write_text(file.read_text().replace('probabilities', 'logits'))
+    file.write_text(file.read_text().replace('#stretch_range: true', 'output_kind: logits'))
     assert main(['check', 'swarm.yaml']) == 2
     assert 'comes from a Sigmoid' in capsys.readouterr().err
 
@@ -149,19 +148,18 @@ def test_single_sigmoid_with_three_labels_is_not_called_a_regression(capsys: Cap
     assert 'a single number decides between two labels' in capsys.readouterr().err
 
 
-def test_single_logit_is_an_assumption_until_it_is_confirmed(capsys: Capture) -> None:
+def test_single_logit_must_be_stated(capsys: Capture) -> None:
     write_classifier(ONE)
-    assert init('--normalisation', 'unit') == 0
-    assert 'wrong for a regression' in capsys.readouterr().err
-    assert 'wrong for a regression' in warnings_of_check(capsys)
-    file = Path('swarm.yaml')
-    file.write_text(file.read_text().replace('#output_kind', 'output_kind'))
+    assert init(*UNIT) == 2
+    assert 'run again with `--output-kind logits`' in capsys.readouterr().err
+    assert init(*UNIT, '--output-kind', 'logits') == 0
     assert warnings_of_check(capsys) == ''
+    assert logit_of_open(loaded()) == pytest.approx(LOGIT, abs=1e-3)
 
 
 def test_softmax_over_one_number_is_refused(capsys: Capture) -> None:
     write_classifier(ONE, ['Softmax'])
-    assert init() == 2
+    assert init(*UNIT) == 2
     assert 'the same for every image' in capsys.readouterr().err
 
 
@@ -193,36 +191,43 @@ def test_imagenet_keeps_the_centre_of_the_image() -> None:
     assert loaded(crop_fraction=1.0).run() != pytest.approx(red, abs=1.0)
 
 
-def test_assumption_is_named_until_the_offer_is_taken(capsys: Capture) -> None:
-    write_classifier(GAIN * np.eye(3), producer='pytorch')
-    assert init(labels='r,g,b') == 0
-    printed = capsys.readouterr().out
-    assert 'pixels from 0 to 1.' in printed and '--normalisation' in printed
+def test_unknown_normalisation_is_refused_by_init_and_check(capsys: Capture) -> None:
+    write_classifier(TWO)
+    assert init() == 2
+    assert 'run again with `--normalisation imagenet` or' in capsys.readouterr().err
+    assert not Path('swarm.yaml').exists()
+    assert init(*UNIT) == 0
     file = Path('swarm.yaml')
-    assert '# Assumed: pixels from 0 to 1.' in file.read_text()
-    assert loaded().run() / GAIN == pytest.approx(np.divide(RED, 255), abs=1e-3)
-    assert UNSTATED in warnings_of_check(capsys)
-    file.write_text(re.sub('#(mean|std)', r'\1', file.read_text()))
-    assert loaded().run() / GAIN == pytest.approx((np.divide(RED, 255) - MEAN) / STD, abs=1e-3)
+    text = file.read_text()
+    file.write_text(text.replace('normalisation: unit', 'mean: [0]'))
     assert warnings_of_check(capsys) == ''
+    file.write_text(text.replace('normalisation: unit', ''))
+    assert main(['check', 'swarm.yaml']) == 2
+    assert UNSTATED in capsys.readouterr().err
+
+
+def test_standard_metadata_states_the_range_and_the_colours() -> None:
+    about = {'Image.NominalPixelRange': 'NominalRange_0_255', 'Image.BitmapPixelFormat': 'Bgr8'}
+    mean_colour_model(Path('m.onnx'), [1, 3, 8, 8], about)
+    assert init(labels='b,g,r') == 0
+    assert loaded().run() / 10 == pytest.approx(RED[::-1], abs=1e-3)
 
 
 @pytest.mark.slow
 def test_torch_export_for_imagenet_with_external_weights(capsys: Capture) -> None:
-    write_classifier(GAIN * np.eye(3, 1000), producer='pytorch')
+    write_classifier(GAIN * np.eye(3, 1000))
     onnx.save(onnx.load('m.onnx'), 'm.onnx', save_as_external_data=True, location='m.onnx.data')
     Path('names.txt').write_text('\n'.join(['crane', *map(str, range(998)), 'crane']))
-    assert init('--network', labels='names.txt') == 0
+    assert init('--network', '--normalisation', 'imagenet', labels='names.txt') == 0
     assert 'tar -chf - swarm.yaml m.onnx m.onnx.data swarm_labels.txt' in capsys.readouterr().out
     model = loaded()
     assert model.spec.labels[-1] == 'crane (999)'
     assert model.run()[:3] / GAIN == pytest.approx((np.divide(RED, 255) - MEAN) / STD, abs=1e-3)
     assert main(['check', 'swarm.yaml']) == 0
     printed = capsys.readouterr()
-    assert 'its normalisation is assumed' in printed.err
     (pin,) = re.findall('model_hash: [0-9a-f]{64}', printed.out)
     file = Path('swarm.yaml')
-    file.write_text(file.read_text().replace('normalisation_assumed: true', pin))
+    file.write_text(file.read_text().replace('#stretch_range: true', pin))
     assert 'normalisation' not in warnings_of_check(capsys)
     weights = Path('m.onnx.data')
     weights.write_bytes(weights.read_bytes()[::-1])
@@ -238,50 +243,62 @@ def test_torch_export_for_imagenet_with_external_weights(capsys: Capture) -> Non
         [('Add', -255 * MEAN), ('Div', 255 * STD)],
     ],
 )
-def test_graph_that_normalises_gets_the_range_that_it_expects(first, capsys: Capture) -> None:
+def test_graph_that_normalises_gets_the_range_that_it_expects(first) -> None:
     write_classifier(GAIN * np.eye(3), first=first)
     assert init(labels='r,g,b') == 0
-    assert 'Assumed' not in capsys.readouterr().out
+    assert 'normalisation' not in Path('swarm.yaml').read_text()
     assert loaded().run() / GAIN == pytest.approx((np.divide(RED, 255) - MEAN) / STD, abs=1e-3)
 
 
 @pytest.mark.parametrize(
-    ('answer', 'is_captured', 'mean'),
-    [('imagenet\n', False, tuple(MEAN)), ('\n', False, ()), ('imagenet\n', True, ())],
+    ('answers', 'is_captured', 'code'),
+    [('imagenet\nlogits\n', False, 0), ('imagenet\n\n', False, 2), ('imagenet\nlogits\n', True, 2)],
 )
-def test_terminal_is_asked_despite_options(answer, is_captured, mean, monkeypatch) -> None:
-    write_classifier(TWO)
-    monkeypatch.setattr(sys, 'stdin', io.StringIO(answer))
+def test_terminal_is_asked_despite_options(answers, is_captured, code, monkeypatch) -> None:
+    write_classifier(ONE)
+    monkeypatch.setattr(sys, 'stdin', io.StringIO(answers))
     monkeypatch.setattr(sys.stdin, 'isatty', lambda: True)
     monkeypatch.setattr(sys.stdout, 'isatty', lambda: not is_captured)
-    assert init() == 0
-    assert loaded().spec.mean == mean
+    assert init() == code
+    assert loaded().spec.mean == tuple(MEAN) if code == 0 else not Path('swarm.yaml').exists()
 
 
 def test_files_beside_the_model_leave_nothing_to_assume(capsys: Capture) -> None:
     write_classifier(TWO)
     config = {'image_mean': [0.4] * 3, 'image_std': [0.2] * 3}
     Path('preprocessor_config.json').write_text(json.dumps(config))
-    assert init('--normalisation', 'unit') == 2
-    assert 'has no effect' in capsys.readouterr().err
     assert init() == 0
     assert loaded().spec.mean == (0.4,) * 3
+    assert loaded(normalisation='symmetric').spec.mean == (0.5,)
     assert warnings_of_check(capsys) == ''
 
 
 def test_layout_colour_and_output_are_written() -> None:
-    answers = {'best': np.zeros(1, np.int64), 'y': np.array([[0, 2]], np.float32)}
+    answers = {'best': np.zeros(1, np.int64), 'y': np.array([[0.5, 2.5]], np.float32)}
     answering_model(Path('m.onnx'), [1, 8, 8, 1], answers)
-    assert init() == 0
-    assert logit_of_open(loaded()) == pytest.approx(2)
+    assert init(*UNIT) == 0
+    assert logit_of_open(loaded()) == pytest.approx(2, abs=1e-3)
 
 
-def test_detector_gets_its_task_and_the_assumption_of_an_ssd_is_named(capsys: Capture) -> None:
+def test_detector_gets_its_task_and_an_ssd_needs_its_normalisation(capsys: Capture) -> None:
     boxes = np.tile(np.float32([0.1, 0.1, 0.5, 0.5]), (1, 20, 1))
-    answering_model(Path('m.onnx'), [1, 3, 32, 32], {'a': boxes, 'b': np.zeros((1, 20, 2))})
-    assert init() == 0
+    answering_model(Path('m.onnx'), [1, 3, 32, 32], {'a': boxes, 'b': np.full((1, 20, 2), 0.1)})
+    assert init() == 2
     assert UNSTATED in capsys.readouterr().err
+    assert init('--normalisation', 'symmetric') == 0
     assert load_swarm('swarm.yaml').robots[0].inference[0].parameters['task'] == 'detection'
+
+
+def test_layout_that_the_model_does_not_show_is_an_option(capsys: Capture) -> None:
+    rows = np.column_stack(
+        [grid_of(64, 64, 64).origins + 4, np.full((64, 2), 8), np.full((64, 3), 0.1)]
+    )
+    answering_model(Path('m.onnx'), [1, 3, 64, 64], {'output': np.float32(rows)[None]})
+    assert init() == 2
+    assert 'run again with `--detector yolov8` or `--detector yolox`' in capsys.readouterr().err
+    assert init('--detector', 'yolox') == 0
+    assert main(['check', 'swarm.yaml']) == 0
+    assert 'm.onnx: yolox, 2 labels' in capsys.readouterr().out
 
 
 def test_other_format_gets_advice_on_its_export(capsys: Capture) -> None:

@@ -190,7 +190,7 @@ def test_check_warns_that_models_are_untested_without_onnxruntime(
     seeing: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, 'onnxruntime', None)
-    for name in ('dry_run', 'model', 'session'):
+    for name in ('inspection.picture_check', 'model', 'session'):
         monkeypatch.delitem(sys.modules, f'swarm_consensus.inference.{name}', raising=False)
     assert main(['check', str(seeing)]) == 0
     assert 'the models were not tried, as onnxruntime is missing' in capsys.readouterr().err
@@ -228,7 +228,7 @@ def test_check_describes_a_detector_and_its_detections(
     assert 'missing.png: No such file' in capsys.readouterr().err
 
 
-def test_check_warns_of_a_missing_provider_and_a_guessed_activation(
+def test_check_warns_of_a_missing_provider_and_refuses_an_unknown_activation(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     good.write_text(
@@ -239,11 +239,13 @@ def test_check_warns_of_a_missing_provider_and_a_guessed_activation(
     )
     answers = {'boxes': np.full((1, 20, 4), 0.5, np.float32), 'logits': np.full((1, 20, 3), -5.0)}
     answering_model(good.parent / 'm.onnx', [1, 3, 32, 32], answers)
+    assert main(['check', str(good)]) == 2
+    assert 'add `activation: sigmoid` or' in capsys.readouterr().err
+    good.write_text(good.read_text() + '  activation: sigmoid\n  normalisation: unit\n')
     assert main(['check', str(good)]) == 0
     said = capsys.readouterr()
     assert said.out.splitlines()[-2:] == ['    runs on CPUExecutionProvider', '    finds cone']
     assert 'TensorrtExecutionProvider not in this build of onnxruntime' in said.err
-    assert 'confirm with `activation: sigmoid`' in said.err
 
 
 # -- keys ------------------------------------------------------------------------------------------

@@ -193,7 +193,10 @@ def test_active_parameters_are_the_baseline_and_fill_in_missing_tensors(tmp_path
             numpy_helper.from_array(np.zeros(3, np.float32), 'b'),
         ],
     )
-    adoption = Adoption(spec_of(path), held_out, 0.0)
+    # Only a model that the robots train may begin with the same answer for every input.
+    with pytest.raises(ModelError, match='cannot see'):
+        Adoption(spec_of(path), held_out, 0.0)
+    adoption = Adoption(spec_of(path, exchange='signs'), held_out, 0.0)
     better = adoption.evaluate_file(parameters(tmp_path, w=WEIGHTS))
     adoption.on_adopted(better)
     # This bias is no worse than the file's zeros, but worse than the parameters in use.
@@ -230,7 +233,7 @@ def test_parameters_that_give_non_finite_outputs_are_rejected(tmp_path, path, he
         parameters(tmp_path, weights=np.full((6, 3), 3e38, np.float32))
     )
     assert attempt.model is None
-    assert 'held-out batch: the model answered with nan or infinity' in attempt.reason
+    assert 'NaN or infinite for every test input' in attempt.reason
 
 
 def test_parameters_with_the_wrong_hash_are_rejected(tmp_path, path):

@@ -110,11 +110,13 @@ def test_uint8_model_input_is_not_normalised(tmp_path):
     assert (model.spec.mean, model.spec.fit) == ((), Fit.CROP)
 
 
-def test_config_of_another_model_is_ignored_with_a_warning(tmp_path):
+def test_config_of_another_model_does_not_state_the_normalisation(tmp_path):
     files = {'config.json': TIMM | {'num_classes': 1000}}
-    model = load(tmp_path, files, input_width=8, input_height=8)
-    assert model.spec.mean == ()
-    assert 'ignoring config.json beside it, written for 1000 classes' in model.info.warnings[0]
+    with pytest.raises(ModelError, match='for 1000 classes, and not 2'):
+        load(tmp_path, files, input_width=8, input_height=8)
+    assert (
+        load(tmp_path, files, input_width=8, input_height=8, normalisation='unit').spec.mean == ()
+    )
 
 
 def test_labels_in_another_order_are_reported(tmp_path):

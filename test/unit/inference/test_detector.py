@@ -8,13 +8,19 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import onnx
 from onnx import TensorProto, helper, numpy_helper
 import pytest
 from swarm_testing.onnx_models import answering_model, save_model, value
 
 from swarm_consensus.inference.detection.boxes import grid_of, suppress
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
-from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
+from swarm_consensus.inference.errors import (
+    InvalidOutputError,
+    MissingSettingError,
+    ModelError,
+    NonFiniteOutputError,
+)
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color, spec_from
 
@@ -61,6 +67,11 @@ def yolov5() -> dict[str, np.ndarray]:
     return {'output0': np.concatenate([centres(corners), objectness, scores / objectness], axis=1)}
 
 
+def yolov6() -> dict[str, np.ndarray]:
+    corners, scores = scene()
+    return {'outputs': np.column_stack([centres(corners), np.ones(CELLS), scores])}
+
+
 def yolov8() -> dict[str, np.ndarray]:
     corners, scores = scene()
     return {'output0': np.concatenate([centres(corners), scores], axis=1).T}
@@ -97,6 +108,22 @@ def suppressed(candidates: int = 100) -> tuple[np.ndarray, np.ndarray, np.ndarra
 def end_to_end() -> dict[str, np.ndarray]:
     corners, scores, classes = suppressed()
     return {'output0': np.column_stack([corners, scores, classes])}
+
+
+def yolov7_final() -> dict[str, np.ndarray]:
+    """Return the output of YOLOv7's `--end2end`, which has no batch axis."""
+    corners, scores, classes = suppressed()
+    return {'output': np.column_stack([np.zeros(len(scores)), corners, classes, scores])}
+
+
+def yolov6_final() -> dict[str, np.ndarray]:
+    corners, scores, classes = suppressed()
+    return {
+        'num_dets': np.array([100], np.int64),
+        'det_boxes': corners,
+        'det_scores': scores,
+        'det_classes': classes.astype(np.int64),
+    }
 
 
 def rtdetr() -> dict[str, np.ndarray]:
@@ -162,8 +189,28 @@ def ssd_of_tensorflow() -> dict[str, np.ndarray]:
     }
 
 
+def ssd_of_tensorflow_2() -> dict[str, np.ndarray]:
+    corners, scores = scene(500)
+    return ssd_of_tensorflow() | {
+        'detection_anchor_indices': np.arange(100.0),
+        'detection_multiclass_scores': np.column_stack([np.zeros(100), scene(100)[1]]),
+        'raw_detection_boxes': corners[:, [1, 0, 3, 2]] / SIDE,
+        'raw_detection_scores': np.column_stack([np.zeros(500), scores]),
+    }
+
+
+# The settings without which these outputs can be read in several ways.
+UNIT = {'normalisation': 'unit'}
+NEEDED = {
+    yolox_decoded: {'detector': 'yolox'},
+    detr: {'activation': 'softmax'},
+    **dict.fromkeys((detr_by_sigmoid, ssd_scores, ssd_listed, yolo_nas), UNIT),
+    **dict.fromkeys((ssd_of_tensorflow, ssd_of_tensorflow_2), UNIT),
+}
 LAYOUTS = {
     yolov5: 'yolov5',
+    yolov6: 'yolov6',
+    yolov7_final: 'yolov7',
     yolov8: 'yolov8',
     yolov8_with_corners: 'yolov8',
     yolox: 'yolox',
@@ -175,6 +222,8 @@ LAYOUTS = {
     detr_by_sigmoid: 'detr',
     ssd_scores: 'ssd',
     ssd_listed: 'ssd',
+    yolov6_final: 'end_to_end',
+    ssd_of_tensorflow_2: 'ssd',
     yolo_nas: 'ssd',
     ssd_of_tensorflow: 'ssd',
 }
@@ -186,6 +235,7 @@ def detector(
     properties: Mapping[str, str] | None = None,
     *,
     batch: int | str = 1,
+    batched: bool = True,
     kind: int = TensorProto.FLOAT,
     dtype: type = np.float32,
     shape: Sequence[int] = (3, SIDE, SIDE),
@@ -197,8 +247,18 @@ def detector(
         name: np.stack([answer] * count).astype(np.int64 if answer.dtype == np.int64 else dtype)
         for name, answer in answers.items()
     }
+    if not batched:
+        whole = {name: answer[0] for name, answer in whole.items()}
     path = answering_model(folder / 'm.onnx', [batch, *shape], whole, properties, kind=kind)
     return load(path, **parameters)
+
+
+def of_layout(folder: Path, answers: Any, properties: Any = None, **parameters: Any) -> Detector:
+    """Load one of `LAYOUTS`, with the settings that it needs."""
+    parameters = NEEDED.get(answers, {}) | parameters
+    return detector(
+        folder, answers(), properties, batched=answers is not yolov7_final, **parameters
+    )
 
 
 def load(path: Path, **parameters: Any) -> Detector:
@@ -220,7 +280,7 @@ def check(boxes: Boxes, expected: list[Any], tolerance: float = 0.01) -> None:
 
 @pytest.mark.parametrize('answers', LAYOUTS, ids=lambda answers: answers.__name__)
 def test_each_layout_is_recognised_and_read(tmp_path, answers):
-    model = detector(tmp_path, answers())
+    model = of_layout(tmp_path, answers)
     assert model.layout.kind.value == LAYOUTS[answers]
     assert model.description.startswith(f'{LAYOUTS[answers]}, 3 labels, 128x128')
     check(seen(model), EXPECTED)
@@ -229,7 +289,7 @@ def test_each_layout_is_recognised_and_read(tmp_path, answers):
 @pytest.mark.parametrize('answers', LAYOUTS, ids=lambda answers: answers.__name__)
 def test_best_scores_of_subjects_ignore_classes_and_thresholds(tmp_path, answers):
     asked = ['play=cone', 'play=ball', 'store=box', 'road=cone']
-    model = detector(tmp_path, answers(), detect=asked, classes=['ball'])
+    model = of_layout(tmp_path, answers, detect=asked, classes=['ball'])
     # The list of YOLO-NAS ends before the cone.
     cone = 0.0 if answers is yolo_nas else 0.1
     expected = {'play': 0.9, 'store': 0.7, 'road': cone}
@@ -245,7 +305,8 @@ def test_best_score_counts_the_second_label_of_a_box(tmp_path):
 
 def test_large_boxes_of_a_detr_are_not_taken_for_corners(tmp_path):
     answers = detr() | {'pred_boxes': np.tile([0.5, 0.5, 0.75, 0.75], (100, 1))}
-    np.testing.assert_allclose(seen(detector(tmp_path, answers)).corners[0], (32, 32, 224, 224))
+    boxes = seen(detector(tmp_path, answers, activation='softmax'))
+    np.testing.assert_allclose(boxes.corners[0], (32, 32, 224, 224), atol=0.01)
 
 
 def test_letterboxed_boxes_are_mapped_back_and_clipped(tmp_path):
@@ -306,7 +367,9 @@ def test_detector_passes_the_image_size_to_models_that_need_it(tmp_path):
         helper.make_node('Cast', ['orig_target_sizes'], ['size'], to=TensorProto.FLOAT),
         helper.make_node('Concat', ['size', 'size'], ['sides'], axis=1),
         helper.make_node('Mul', ['shares', 'sides'], ['boxes']),
-        helper.make_node('Identity', ['certain'], ['scores']),
+        helper.make_node('ReduceMean', ['images'], ['mean'], keepdims=0),
+        helper.make_node('Cos', ['mean'], ['factor']),
+        helper.make_node('Mul', ['certain', 'factor'], ['scores']),
         helper.make_node('Identity', ['numbers'], ['labels']),
     ]
     inputs = [value('images', [1, 3, SIDE, SIDE])]
@@ -315,7 +378,7 @@ def test_detector_passes_the_image_size_to_models_that_need_it(tmp_path):
     outputs += [value('scores', [1, 100])]
     constants = [numpy_helper.from_array(array[None], name) for name, array in weights.items()]
     path = save_model(tmp_path / 'm.onnx', nodes, inputs, outputs, constants)
-    check(seen(load(path)), EXPECTED)
+    check(seen(load(path, **UNIT)), EXPECTED)
 
 
 # -- ambiguous shapes ------------------------------------------------------------------------------
@@ -331,25 +394,129 @@ def test_single_class_output_is_distinguished_from_end_to_end_by_row_count(tmp_p
     assert detector(tmp_path, one_label(3 * CELLS), labels=['ball']).layout.kind.value == 'yolov5'
 
 
-def test_ambiguous_layout_is_an_error_unless_option_or_metadata_selects_one(tmp_path):
+def test_six_columns_are_final_boxes_only_if_the_last_has_classes(tmp_path):
     corners, scores = scene(100, 2)
     answers = {'output0': np.concatenate([centres(corners) / SIDE, scores], axis=1)}
     both = {'labels': ['ball', 'box']}
-    with pytest.raises(ModelError, match='add `detector: end_to_end` or `detector: rtdetr`'):
-        detector(tmp_path, answers, **both)
-    chosen = detector(tmp_path, answers, detector='rtdetr', **both)
-    said = detector(tmp_path, answers, {'description': 'Ultralytics rtdetr-l model'}, **both)
-    assert chosen.layout.kind is said.layout.kind
-    final = detector(tmp_path, end_to_end(), {'end2end': 'True'}, **both)
-    assert final.layout.kind.value == 'end_to_end'
+    assert detector(tmp_path, answers, **both).layout.kind.value == 'rtdetr'
+    assert detector(tmp_path, end_to_end(), **both).layout.kind.value == 'end_to_end'
+
+
+@pytest.mark.parametrize('labels', [LABELS, ['background', *LABELS]])
+def test_two_readings_are_refused_whatever_the_labels(tmp_path, labels):
+    with pytest.raises(MissingSettingError, match='add `detector: yolov8` or `detector: yolox`'):
+        detector(tmp_path, yolox_decoded(), labels=list(labels))
+
+
+def test_metadata_decides_between_two_readings(tmp_path):
+    model = detector(tmp_path, yolox_decoded(), {'names': str(list(LABELS))})
+    assert model.layout.kind.value == 'yolox'
+
+
+def test_exponential_in_the_head_shows_a_yolox(tmp_path):
+    table = yolox_decoded()['output'][None].astype(np.float32)
+    path = answering_model(tmp_path / 'm.onnx', [1, 3, SIDE, SIDE], {'output': table})
+    model = onnx.load(path)
+    model.graph.node[-1].output[0] = 'table'
+    model.graph.node.append(helper.make_node('Log', ['table'], ['logarithms']))
+    model.graph.node.append(helper.make_node('Exp', ['logarithms'], ['output']))
+    onnx.save(model, path)
+    check(seen(load(path)), EXPECTED)
+
+
+def test_yolov6_gets_other_pixels_than_yolox(tmp_path):
+    red = pixels_of(np.full((SIDE, SIDE, 3), (255, 0, 0), np.uint8), Color.RGB)
+    for answers, expected in ((yolov6, [1, 0, 0]), (yolox, [0, 0, 255])):
+        preprocessor = detector(tmp_path, answers()).preprocessor
+        preprocessor.write(red)
+        assert preprocessor.buffer[0, :, 0, 0].tolist() == pytest.approx(expected)
+
+
+@pytest.mark.parametrize(
+    ('name', 'class_score', 'best'),
+    [('output', 0.5, 0.9), ('output0', 0.5, 0.9), ('output', 0.95, 0.9), ('output0', 0.95, 0.855)],
+)
+def test_untrained_score_of_a_single_class_counts_only_in_yolov5(tmp_path, name, class_score, best):
+    table = one_label(3 * CELLS)['output0']
+    table[:, 5] = class_score
+    model = detector(tmp_path, {name: table}, labels=['ball'], detect=['play=ball'])
+    assert seen(model).scores[0] == pytest.approx(best)
+    assert model.best_scores(model.run()) == pytest.approx({'play': best})
+
+
+def test_seven_columns_without_rows_need_the_name_of_yolov7_or_a_setting(tmp_path):
+    def without_rows(name, **parameters):
+        nodes = [helper.make_node('TopK', ['rows', 'none'], [name, 'places'], axis=0)]
+        constants = {'rows': np.zeros((1, 7), np.float32), 'none': np.array([0], np.int64)}
+        weights = [numpy_helper.from_array(array, key) for key, array in constants.items()]
+        ends = [value('images', [1, 3, SIDE, SIDE])], [value(name, ['n', 7])]
+        return load(save_model(tmp_path / 'm.onnx', nodes, *ends, weights), **parameters)
+
+    assert without_rows('output').spec.fit.value == 'letterbox'
+    with pytest.raises(MissingSettingError, match='add `detector: yolov7`'):
+        without_rows('flat_predictions')
+    assert without_rows('flat_predictions', detector='yolov7').layout.kind.value == 'yolov7'
+
+
+WRONG_LISTS = (['background', *LABELS], [*LABELS, 'spare'], LABELS[:-1], LABELS[1:])
+# Without metadata, and without the last layers of a real graph, these do not show their classes.
+FINAL = (end_to_end, rtdetr_listed, yolov6_final, yolov7_final, ssd_listed, yolo_nas)
+
+
+@pytest.mark.parametrize('answers', LAYOUTS, ids=lambda answers: answers.__name__)
+def test_one_label_too_many_or_too_few_is_never_misread(tmp_path, answers):
+    needs_names = answers in (*FINAL, ssd_of_tensorflow, detr_by_sigmoid)
+    properties = {'names': str(list(LABELS))} if needs_names else {}
+    for labels in WRONG_LISTS:
+        try:
+            model = of_layout(tmp_path, answers, properties, labels=list(labels))
+        except ModelError:
+            continue
+        assert [labels[number] for number in seen(model).classes] == ['ball', 'box'], labels
+
+
+def coco_names() -> list[str]:
+    names = [f'class {number}' for number in range(80)]
+    for number, name in {0: 'person', 11: 'stop sign', 16: 'dog', 79: 'toothbrush'}.items():
+        names[number] = name
+    return names
+
+
+def test_cocos_80_names_are_refused_where_the_classes_may_go_to_90(tmp_path):
+    scores = np.column_stack([np.full(500, 0.9), scene(500, 90)[1]])
+    with pytest.raises(ModelError, match="COCO's 80 names"):
+        detector(tmp_path, ssd_scores() | {'scores': scores}, labels=coco_names(), **UNIT)
+    for answers in (ssd_of_tensorflow, ssd_listed):
+        for labels in (coco_names(), ['background', *coco_names()]):
+            with pytest.raises(ModelError, match="COCO's 80 names"):
+                of_layout(tmp_path, answers, labels=labels)
+        assert len(of_layout(tmp_path, answers, labels=[*coco_names(), 'N/A']).published) == 80
+    assert len(of_layout(tmp_path, end_to_end, labels=coco_names()).published) == 80
+
+
+def test_logits_in_a_table_must_be_stated(tmp_path):
+    answers = yolov8()
+    scores = answers['output0'][4:]
+    scores[...] = np.log(scores / (1 - scores))
+    with pytest.raises(MissingSettingError, match=r'outside 0 to 1.*`activation: sigmoid`'):
+        detector(tmp_path, answers)
+    check(seen(detector(tmp_path, answers, activation='sigmoid')), EXPECTED)
+
+
+@pytest.mark.parametrize('answers', [ssd_scores, detr_by_sigmoid], ids=lambda a: a.__name__)
+def test_normalisation_must_be_stated_where_a_family_has_none(tmp_path, answers):
+    with pytest.raises(MissingSettingError, match='`normalisation: unit`'):
+        detector(tmp_path, answers())
+    model = detector(tmp_path, answers(), normalisation='imagenet')
+    assert (model.spec.std, model.spec.fit.value) == ((0.229, 0.224, 0.225), 'stretch')
 
 
 @pytest.mark.parametrize(
     ('changes', 'said'),
     [
         ({'labels': []}, 'the model does not name them: give its 3 labels'),
-        ({'labels': ['a', 'b']}, 'by their shape there are 3'),
-        ({'detector': 'yolov5'}, "detector is 'yolov5', but with 3 labels no output"),
+        ({'labels': ['a', 'b']}, 'the model has 3 classes: give 3 labels'),
+        ({'detector': 'yolov5'}, 'has the layout yolov8: leave detector out'),
         ({'output': 'boxes'}, 'has no such output: leave it out, or choose one of output0'),
         ({'input': 'laser_scan'}, 'a detector needs images'),
         ({'properties': {'task': 'obb'}}, 'rotated boxes'),
@@ -362,10 +529,10 @@ def test_invalid_detector_settings_give_actionable_errors(tmp_path, changes, sai
 
 
 def test_label_count_errors_use_the_output_shapes(tmp_path):
-    with pytest.raises(ModelError, match='by their shape there are 4 or 3'):
+    with pytest.raises(ModelError, match='give 4 or 3 labels'):
         detector(tmp_path, detr(), labels=['ball', 'box'])
     with pytest.raises(ModelError, match='does not name them: give its labels'):
-        detector(tmp_path, ssd_listed(), labels=[])
+        of_layout(tmp_path, ssd_listed, labels=[])
 
 
 # -- activation, background and classes -----------------------------------------------------------
@@ -404,20 +571,23 @@ def test_invalid_metadata_of_rfdetr_is_an_error(tmp_path, text):
 
 
 @pytest.mark.parametrize(('answers', 'activation'), [(rfdetr, 'sigmoid'), (detr, 'softmax')])
-def test_a_guessed_activation_is_reported_until_it_is_confirmed(tmp_path, answers, activation):
-    guessed = detector(tmp_path, answers())
-    check(seen(guessed), EXPECTED)
-    assert guessed.spec.mean == (0.485, 0.456, 0.406)
-    assert 'guess' in guessed.description
-    assert f'confirm with `activation: {activation}`' in guessed.info.warnings[0]
-    confirmed = detector(tmp_path, answers(), activation=activation)
-    check(seen(confirmed), EXPECTED)
-    assert confirmed.info.warnings == () and 'guess' not in confirmed.description
+def test_activation_of_a_spare_logit_must_be_stated(tmp_path, answers, activation):
+    unnamed = {f'its_{name}': answer for name, answer in answers().items()}
+    with pytest.raises(MissingSettingError) as caught:
+        detector(tmp_path, unnamed, **UNIT)
+    assert (caught.value.key, caught.value.choices[0]) == ('activation', activation)
+    check(seen(detector(tmp_path, unnamed, activation=activation, **UNIT)), EXPECTED)
+
+
+def test_names_of_the_outputs_show_rfdetr_and_detr(tmp_path):
+    for model in (detector(tmp_path, rfdetr()), of_layout(tmp_path, detr)):
+        check(seen(model), EXPECTED)
+        assert model.spec.mean == (0.485, 0.456, 0.406)
 
 
 def test_the_declared_activation_overrides_the_metadata(tmp_path):
     check(seen(detector(tmp_path, detr(), rfdetr_metadata(), activation='softmax')), EXPECTED)
-    with pytest.raises(ModelError, match='activation is for the layout detr'):
+    with pytest.raises(ModelError, match='activation is for logits'):
         detector(tmp_path, yolov8(), activation='softmax')
 
 
@@ -432,7 +602,8 @@ def test_the_background_is_never_published(tmp_path, logits, first, name):
     labels = list(LABELS)
     if name:
         labels.insert(0 if first else len(labels), name)
-    model = detector(tmp_path, answers, labels=labels)
+    activation = 'softmax' if logits else 'auto'
+    model = detector(tmp_path, answers, labels=labels, activation=activation, **UNIT)
     boxes = seen(model)
     assert [labels[number] for number in boxes.classes] == ['ball', 'box']
     assert boxes.scores == pytest.approx([0.9, 0.7], abs=0.01)
@@ -442,23 +613,33 @@ def test_the_background_is_never_published(tmp_path, logits, first, name):
 def test_a_box_is_kept_although_the_background_scores_higher(tmp_path):
     answers = ssd_scores()
     answers['scores'][90] = 0.6, 0.0, 0.0, 0.4
-    boxes = seen(detector(tmp_path, answers, labels=['background', *LABELS]))
+    boxes = seen(detector(tmp_path, answers, labels=['background', *LABELS], **UNIT))
     assert boxes.classes.tolist() == [1, 2, 3]
 
 
 @pytest.mark.parametrize('answers', [yolov8, end_to_end, ssd_listed], ids=lambda a: a.__name__)
 def test_a_background_label_is_dropped_in_other_layouts(tmp_path, answers):
-    check(seen(detector(tmp_path, answers(), labels=['Background', 'box', 'cone'])), EXPECTED[1:])
+    check(seen(of_layout(tmp_path, answers, labels=['Background', 'box', 'cone'])), EXPECTED[1:])
 
 
-def test_background_class_with_another_name_gives_a_warning(tmp_path):
-    (warning,) = detector(tmp_path, ssd_scores(), labels=['rest', *LABELS]).info.warnings
-    assert "most candidates on a blank image are 'rest'" in warning
+def test_background_class_with_another_name_is_refused(tmp_path):
+    with pytest.raises(ModelError, match="most candidates on a blank image are 'rest'"):
+        of_layout(tmp_path, ssd_scores, labels=['rest', *LABELS])
+
+
+def test_unknown_position_of_the_background_is_refused(tmp_path):
+    answers = ssd_scores()
+    answers['scores'][:, 0] = 0.01
+    with pytest.raises(ModelError, match='`background` in its position'):
+        detector(tmp_path, answers, **UNIT)
+    assert detector(tmp_path, answers, labels=['background', *LABELS], **UNIT).published == [
+        *LABELS
+    ]
 
 
 @pytest.mark.parametrize('answers', LAYOUTS, ids=lambda answers: answers.__name__)
 def test_classes_keeps_only_the_named_labels(tmp_path, answers):
-    model = detector(tmp_path, answers(), classes=['box', 'cone'])
+    model = of_layout(tmp_path, answers, classes=['box', 'cone'])
     seen(model)
     # The ball has a higher score, and must not use up the limit.
     boxes = model.decode_boxes(model.run(), Thresholds(0.25, 0.45, 1))
@@ -499,11 +680,14 @@ def test_invalid_boxes_are_counted_with_a_reason(tmp_path):
 
 
 def test_invalid_scores_raise_an_error(tmp_path):
+    model = detector(tmp_path, end_to_end())
     for score, error in ((np.nan, NonFiniteOutputError), (7.0, InvalidOutputError)):
         answers = end_to_end()
         answers['output0'][3, 4] = score
         with pytest.raises(error, match='score'):
-            seen(detector(tmp_path, answers))
+            model.decode_boxes([answers['output0']], THRESHOLDS)
+        with pytest.raises(ModelError, match='score'):
+            detector(tmp_path, answers)
 
 
 # -- suppression ----------------------------------------------------------------------------------
@@ -542,7 +726,7 @@ def test_nms_matches_the_reference_implementation():
 def test_sigmoid_detr_output_gives_a_box_multiple_labels(tmp_path):
     answers = detr_by_sigmoid()
     answers['pred_logits'][40, 2] = 0.0
-    check(seen(detector(tmp_path, answers)), [*EXPECTED, (EXPECTED[0][0], 2, 0.5)])
+    check(seen(detector(tmp_path, answers, **UNIT)), [*EXPECTED, (EXPECTED[0][0], 2, 0.5)])
 
 
 @pytest.mark.parametrize(('family', 'classes'), [('yolo9', [0, 1, 2]), ('yolo7', [0, 1])])

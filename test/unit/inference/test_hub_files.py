@@ -94,7 +94,8 @@ def test_model_type_determines_activation_only_with_the_original_classes(tmp_pat
     mostly_background = {name: answer[:, [0, 1, 1]] for name, answer in ANSWERS.items()}
     path = answering_model(tmp_path / 'model.onnx', OPEN, mostly_background)
     assert load(path).info.warnings == ()
-    assert 'guessed' in load(path, labels=['a', 'b', 'c', 'background']).info.warnings[0]
+    with pytest.raises(ModelError, match='add `activation: softmax`'):
+        load(path, labels=['a', 'b', 'c', 'background'])
 
 
 def test_pixel_mask_input_is_filled_with_ones(tmp_path):
@@ -104,7 +105,9 @@ def test_pixel_mask_input_is_filled_with_ones(tmp_path):
         helper.make_node('Cast', ['pixel_mask'], ['seen'], to=TensorProto.FLOAT),
         helper.make_node('ReduceMean', ['seen'], ['share'], keepdims=0),
         helper.make_node('Mul', ['boxes', 'share'], ['pred_boxes']),
-        helper.make_node('Identity', ['scores'], ['logits']),
+        helper.make_node('ReduceMean', ['pixel_values'], ['mean'], keepdims=0),
+        helper.make_node('Exp', ['mean'], ['gain']),
+        helper.make_node('Mul', ['scores', 'gain'], ['logits']),
     ]
     inputs = [value('pixel_values', OPEN)]
     inputs += [value('pixel_mask', ['batch_size', 64, 64], TensorProto.INT64)]

@@ -53,7 +53,7 @@ def test_model_hash_is_case_insensitive(good):
 )
 def test_every_supported_input_dtype_works(tmp_path, kind):
     path = linear_model(tmp_path / 'm.onnx', [1, 3, 2, 2], WEIGHTS, kind=kind)
-    model = LoadedModel(spec_of(path, input='image'))
+    model = LoadedModel(spec_of(path, input='image', normalisation='raw'))
     assert isinstance(model.preprocessor, ImagePreprocessor)
     model.preprocessor.buffer[:] = 1
     assert np.allclose(model.run(), WEIGHTS.sum(axis=0), rtol=1e-3)
@@ -252,7 +252,7 @@ def test_model_that_fails_its_trial_run_is_rejected(tmp_path):
     # The model declares any input length but only works with 12 values.
     path = linear_model(tmp_path / 'm.onnx', [1, 'm'], WEIGHTS)
     said = failing(path, input_length=10)
-    assert 'fails on an all-zero test input of shape [1, 10]' in said
+    assert 'fails on a test input of shape [1, 10]' in said
 
 
 def test_misspelt_provider_gets_a_suggestion(good):

@@ -28,7 +28,7 @@ def classifier(directory, timm=None, last=None, **files):
         files['config'] = {'pretrained_cfg': timm}
     for name, content in files.items():
         (directory / f'{name}.json').write_text(json.dumps(content))
-    path = mean_colour_model(directory / f'{directory.name}.onnx', SHAPE)
+    path = mean_colour_model(directory / f'{directory.name}.onnx', SHAPE, {})
     if last:
         model = onnx.load(path)
         model.graph.node[-1].output[0] = 'logits'
@@ -107,6 +107,28 @@ def test_metadata_that_swarm_yaml_overrides_on_purpose_stays_overridden(tmp_path
     assert 'mean 0.1 from swarm.yaml' in node.push(classifier(tmp_path / 'second', TIMM))
 
 
+def test_plain_file_keeps_a_range_of_pixels_that_only_the_running_file_states(tmp_path):
+    node = Node(mean_colour_model(tmp_path / 'first.onnx', SHAPE))
+    said = node.push(classifier(tmp_path / 'second'))
+    assert said.startswith('normalisation unit kept from the metadata of first.onnx')
+
+
+def test_normalisation_of_a_push_replaces_the_numbers_of_swarm_yaml(tmp_path):
+    node = Node(classifier(tmp_path / 'first'), mean=[0.1], scale=2.0)
+    expected = input_of(Node(classifier(tmp_path / 'same'), normalisation='imagenet').model)
+    node.push(classifier(tmp_path / 'second'), normalisation='imagenet')
+    assert input_of(node.model) == expected
+    node.push(classifier(tmp_path / 'third'))
+    assert input_of(node.model) == expected
+
+
+@pytest.mark.parametrize('word', ['unit', 'raw', 'imagenet'])
+def test_file_that_contradicts_the_normalisation_of_swarm_yaml_is_refused(word, tmp_path):
+    node = Node(classifier(tmp_path / 'first'), normalisation=word)
+    with pytest.raises(ModelError, match='another mean or std than config'):
+        node.push(classifier(tmp_path / 'second', TIMM))
+
+
 def test_file_is_refused_where_keeping_is_not_sound(tmp_path):
     plain = classifier(tmp_path / 'plain')
     node = Node(classifier(tmp_path / 'first', TIMM))
@@ -127,7 +149,7 @@ def test_file_is_refused_where_keeping_is_not_sound(tmp_path):
     ]
     inputs = [value('x', SHAPE, TensorProto.UINT8)]
     takes_bytes = save_model(tmp_path / 'bytes.onnx', nodes, inputs, [value('y', [1, 3])], [])
-    cropping = Node(plain)
+    cropping = Node(plain, normalisation='raw')
     cropping.push(plain, fit='crop')
     with pytest.raises(ModelError, match='float input, not for a classifier with integer input'):
         cropping.push(takes_bytes)
@@ -138,12 +160,14 @@ def test_file_is_refused_where_keeping_is_not_sound(tmp_path):
     [
         ('Softmax', 'probabilities', None),
         ('Sigmoid', 'scores', None),
-        (None, 'auto', 'Softmax'),
+        (None, 'logits', 'Softmax'),
         (None, 'logits', 'Sigmoid'),
     ],
 )
 def test_outputs_of_another_kind_are_refused(old, kind, new, tmp_path):
-    running = swarm_yaml(classifier(tmp_path / 'old', last=old), output_kind=kind)
+    running = swarm_yaml(
+        classifier(tmp_path / 'old', last=old), output_kind=kind, normalisation='unit'
+    )
     pushed = running | {'model': str(classifier(tmp_path / 'new', last=new))}
     with pytest.raises(ModelError, match='output_kind'):
         compare(pushed, running, running, [], 60.0)

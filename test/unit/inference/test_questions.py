@@ -6,7 +6,7 @@ import re
 import numpy as np
 from PIL import Image
 import pytest
-from swarm_testing.onnx_models import answering_model
+from swarm_testing.onnx_models import UNIT_PIXELS, answering_model
 from swarm_testing.presence import colour_detector, scene
 
 from swarm_consensus.cli._support.models import slow_model_warnings
@@ -36,7 +36,12 @@ def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     colour_detector(Path('yolo.onnx'))
     logits = {'y': np.log(SHARES[None]).astype(np.float32)}
-    answering_model(Path('pets.onnx'), [1, 3, 8, 8], logits, {'names': str(dict(enumerate(PETS)))})
+    answering_model(
+        Path('pets.onnx'),
+        [1, 3, 8, 8],
+        logits,
+        {'names': str(dict(enumerate(PETS))), **UNIT_PIXELS},
+    )
     Image.fromarray(scene(np.random.default_rng(0), person=0.92)).save('person.png')
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 import pytest
-from swarm_testing.onnx_models import answering_model
+from swarm_testing.onnx_models import UNIT_PIXELS, answering_model
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.inference.errors import InvalidOutputError, NonFiniteOutputError
@@ -23,13 +23,13 @@ def directory(tmp_path, monkeypatch):
 
 def write_model(**outputs):
     arrays = {name: np.array([row], np.float32) for name, row in outputs.items()}
-    answering_model(Path('m.onnx'), [1, 3, 8, 8], arrays)
+    answering_model(Path('m.onnx'), [1, 3, 8, 8], arrays, UNIT_PIXELS)
 
 
-def measure(**parameters):
+def measure(outputs=None, **parameters):
     values = {'task': 'regression', 'input': 'image', 'model': 'm.onnx', 'labels': []}
     model = Regressor(spec_from({**values, 'numbers': ['x', 'y'], **parameters}))
-    return model.measure(model.run())
+    return model.measure(outputs or model.run())
 
 
 def check(keys, subject=NUMBERS, *options):
@@ -50,11 +50,11 @@ def check(keys, subject=NUMBERS, *options):
     ],
 )
 def test_deviations_come_from_the_second_half_or_from_another_output(source, row):
-    write_model(out=[-3, 40, *row])
+    write_model(out=[-3.5, 40.5, *row])
     paired = measure(deviation_from=source)
-    write_model(spread=row, out=[-3, 40])
+    write_model(spread=row, out=[-3.5, 40.5])
     assert measure(deviation_from=source, deviation_output='spread') == paired
-    assert paired.values == [-3, 40]
+    assert paired.values == [-3.5, 40.5]
     assert paired.deviations == pytest.approx([0.5, 2])
 
 
@@ -69,9 +69,9 @@ def test_deviations_come_from_the_second_half_or_from_another_output(source, row
     ],
 )
 def test_invalid_output_is_refused_with_its_cause(row, source, message):
-    write_model(out=row)
+    write_model(out=[1, 1, 1, 1])
     with pytest.raises((InvalidOutputError, NonFiniteOutputError), match=message):
-        measure(deviation_from=source)
+        measure([np.array(row, float)], deviation_from=source)
 
 
 @pytest.mark.parametrize(

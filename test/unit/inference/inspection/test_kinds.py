@@ -32,7 +32,7 @@ OTHER_KINDS = [
 
 def model_with(tmp_path: Path, shapes: dict, properties: dict[str, str] | None = None) -> Path:
     answers = {name: np.zeros(shape, np.float32) for name, shape in shapes.items()}
-    return answering_model(tmp_path / 'm.onnx', IMAGE, answers, properties)
+    return answering_model(tmp_path / 'm.onnx', IMAGE, answers, properties, is_constant=True)
 
 
 def refusal(path: Path, **settings: object) -> str:
