@@ -240,6 +240,8 @@ topics:
   #model_assignments: model_assignments
   # Topic. The file that an inference node runs, and its last trial.
   #model_status: model_status
+  # Topic. The keys of the models that `swarm tune` has set.
+  #model_calibration: model_calibration
   # Service. Propose a value.
   #propose: propose
   # Service. Read a subject or the log.

@@ -129,7 +129,7 @@ from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.features.tuning.client import TuningOutcome
-from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
+from swarm_consensus.features.tuning.listing import ModelCalibration, PolicyListing, SubjectPolicy
 
 __all__ = [
     'ANY_REVISION',
@@ -176,6 +176,7 @@ __all__ = [
     'MissionResultStatus',
     'MissionRun',
     'MissionStatus',
+    'ModelCalibration',
     'ModelChoice',
     'ModelListing',
     'ModelParameters',

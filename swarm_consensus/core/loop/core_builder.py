@@ -191,6 +191,7 @@ class CoreBuilder:
             state=state,
             members=members,
             log_members=log_members,
+            profile_of=profiles.profile_of,
             sender=sender,
             decryptor=self._build_decryptor(sender),
             coordinator=coordinator,

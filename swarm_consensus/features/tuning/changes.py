@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import fields
 from typing import Any
 
@@ -20,12 +20,21 @@ from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.features.agreed.settings import AgreedSettings
-from swarm_consensus.features.tuning.protocol import SubjectChange
+from swarm_consensus.features.tuning.protocol import (
+    ModelChange,
+    SubjectChange,
+    TuningAction,
+    TuningOperation,
+)
 from swarm_consensus.features.tuning.settings import TuningSettings
 
 TUNABLE_KEYS = tuple(field.name for field in fields(PolicyTuning))
 DEFAULT_KEYS = {key.name: key.default for key in SUBJECT_PARAMETERS if key.name != 'labels'}
 QUOTED_CHARACTERS_MAX = 64
+DESPITE_LIARS = (
+    'tolerates lying robots, and the log does not. Restart the robots with this change, or with '
+    '`consensus: {tune_despite_liars: true}`'
+)
 
 
 def file_keys(config: RuntimeConfig, subject: str) -> dict[str, Any]:
@@ -58,14 +67,18 @@ def protected_subjects(config: RuntimeConfig) -> set[str]:
     return {policy.name for policy in config.policies if policy.level is Level.AGREED}
 
 
-def requested_changes(
-    data: bytes, config: RuntimeConfig, policies: PoliciesInForce
-) -> tuple[SubjectChange, ...]:
+def requested_operation(
+    data: bytes,
+    config: RuntimeConfig,
+    policies: PoliciesInForce,
+    model_change: Callable[[str, str, dict[str, Any]], ModelChange],
+) -> TuningOperation:
     """
-    Return the changes for a JSON object of keys by subject. Keys that it omits stay as they are.
+    Return the operation for a JSON object of keys by subject, or by `<robot>/<node>`.
 
-    A key whose value is null follows the robots' files again.
+    Keys that it omits stay as they are. A key whose value is null follows the robots' files again.
 
+    :param model_change: takes a robot, its node and the keys; raises ValueError.
     :raises ValueError: the request is invalid.
     """
     try:
@@ -75,28 +88,33 @@ def requested_changes(
     if not subjects:
         raise ValueError('give at least one subject')
     changes = []
-    for subject, keys in sorted(subjects.items()):
-        if subject not in policies.untuned:
-            raise ValueError(f'unknown subject {_quoted(subject)}; a new one needs a restart')
+    models = []
+    for name, keys in sorted(subjects.items()):
+        robot, separator, node = name.partition('/')
+        is_subject = name in policies.untuned
+        if not is_subject and not (separator and robot in config.robots):
+            kind = 'robot' if separator else 'subject'
+            raise ValueError(f'unknown {kind} {quoted(robot)}; a new one needs a restart')
         try:
-            changes.append(_change(subject, keys, config, policies))
+            if is_subject:
+                changes.append(_change(name, keys, config, policies))
+            else:
+                models.append(model_change(robot, node, keys))
         except (ValueError, msgspec.ValidationError) as error:
-            raise ValueError(f'subjects.{subject}: {error}') from None
-    return tuple(changes)
+            place = f'subjects.{name}' if is_subject else f'{quoted(node)} on {robot}'
+            raise ValueError(f'{place}: {error}') from None
+    return TuningOperation(TuningAction.TUNE, tuple(changes), tuple(models))
 
 
 def _change(
     subject: str, keys: dict[str, Any], config: RuntimeConfig, policies: PoliciesInForce
 ) -> SubjectChange:
     if subject in protected_subjects(config):
-        raise ValueError(
-            'it tolerates lying robots, and the log does not. Restart the robots with this policy, '
-            'or with `consensus: {tune_despite_liars: true}`'
-        )
+        raise ValueError(f'it {DESPITE_LIARS}')
     in_force = keys_in_force(config, policies, subject)
     for key, wanted in keys.items():
         if key not in in_force:
-            raise ValueError(f'cannot tune {_quoted(key)}, only {", ".join(TUNABLE_KEYS)}')
+            raise ValueError(f'cannot tune {quoted(key)}, only {", ".join(TUNABLE_KEYS)}')
         if wanted in (None, in_force[key]):
             continue
         if needs_restart(key, wanted, in_force):
@@ -125,5 +143,6 @@ def _tuning(keys: dict[str, Any], robots: int) -> PolicyTuning:
     return tuning
 
 
-def _quoted(text: str) -> str:
+def quoted(text: str) -> str:
+    """Return the start of a name from a request, for a message."""
     return repr(text[:QUOTED_CHARACTERS_MAX])

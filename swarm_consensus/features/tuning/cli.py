@@ -1,9 +1,10 @@
-"""Apply the changed policies of swarm.yaml to the running robots."""
+"""Apply the changed policies and calibrations of swarm.yaml to the running robots."""
 
 from __future__ import annotations
 
 import argparse
 import asyncio
+from collections.abc import Iterator
 from functools import partial
 import sys
 import time
@@ -15,11 +16,14 @@ from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.tuning.changes import TUNABLE_KEYS
 from swarm_consensus.features.tuning.differences import (
     RESTART,
+    held_subjects,
     policy_differences,
     requested_keys,
     require_same_swarm,
 )
 from swarm_consensus.features.tuning.listing import PolicyListing
+from swarm_consensus.features.tuning.model_differences import unconfirmed_keys
+from swarm_consensus.inference.pushed.offers import FILE_SETTINGS
 
 GROUP = 'operate'
 MANUAL = 'tuning.md'
@@ -73,15 +77,17 @@ async def _current_listing(client: Any, timeout_s: float) -> PolicyListing:
 
 async def _apply(arguments: argparse.Namespace, client: Any, listing: PolicyListing) -> int:
     swarm = arguments.described
-    differences = policy_differences(swarm, listing)
+    differences = [*policy_differences(swarm, listing), *unconfirmed_keys(swarm, listing)]
+    for line in dict.fromkeys(_suspended_keys(listing)):
+        print(escaped(line))
     if not differences:
         print(f'The policies of {swarm.file.name} are in force; nothing to change.')
         return 0
     restarts = [found for found in differences if found.needs_restart]
     tunable = [found for found in differences if not found.needs_restart]
-    # A confidence that was chosen for other labels or another temperature means something else.
-    held = set() if arguments.partial else {found.subject for found in restarts}
-    changes = [found for found in tunable if found.subject not in held]
+    # A confidence that was chosen for other labels or another model means something else.
+    held = set() if arguments.partial else held_subjects(differences)
+    changes = [found for found in tunable if held.isdisjoint(found.subjects)]
     for found in changes:
         print(escaped(f'to change: {found.text}'))
     code = 0
@@ -93,12 +99,20 @@ async def _apply(arguments: argparse.Namespace, client: Any, listing: PolicyList
     if not restarts:
         return code
     lines = [f'needs a restart: {found.text}' for found in restarts]
-    lines += [f'held back: {found.text}' for found in tunable if found.subject in held]
+    lines += [f'held back: {found.text}' for found in tunable if found not in changes]
     lines.append(f'To apply these, {RESTART}; then run this command again.')
     if len(changes) < len(tunable):
         lines.append('--partial applies the held keys now.')
     print('\n'.join(map(escaped, lines)), file=sys.stderr)
     return 1
+
+
+def _suspended_keys(listing: PolicyListing) -> Iterator[str]:
+    """Name the tuned keys that a pushed file does not get."""
+    for nodes in listing.calibrations.values():
+        for name, node in nodes.items():
+            if node.is_pushed and (keys := [x for x in node.overridden if x in FILE_SETTINGS]):
+                yield f'not in force: the tuned {keys[0]} of {name}, while it runs a pushed file'
 
 
 async def _revert(arguments: argparse.Namespace, client: Any, before: PolicyListing) -> int:
@@ -115,8 +129,18 @@ async def _revert(arguments: argparse.Namespace, client: Any, before: PolicyList
         for key, new in after.subjects[subject].keys.items():
             if new != (old := before.subjects[subject].keys.get(key)):
                 print(escaped(f'subjects.{subject}.{key} is now {new}, was {old}'))
+    former = dict(_model_keys(before))
+    for name, new in _model_keys(after) if after.has_content else ():
+        if new != (old := former.get(name, new)):
+            print(escaped(f'{name} is now {new}, was {old}'))
     print(f'Committed as log entry {outcome.revision}. No file was changed.')
     return 0
+
+
+def _model_keys(listing: PolicyListing) -> Iterator[tuple[str, float]]:
+    for robot, nodes in listing.calibrations.items():
+        for name, node in nodes.items():
+            yield from ((f'{key} of {name} on {robot}', each) for key, each in node.keys.items())
 
 
 def _print_listing(listing: PolicyListing) -> None:
@@ -126,3 +150,11 @@ def _print_listing(listing: PolicyListing) -> None:
         print(escaped(f'{subject}:  # {f"tuned: {tuned}" if tuned else "from its swarm.yaml"}'))
         for key in TUNABLE_KEYS:
             print(escaped(f'  {key}: {policy.keys[key]}'))
+    for robot, nodes in listing.calibrations.items():
+        for name, node in nodes.items():
+            tuned = ', '.join(node.keys if robot in listing.unknown_robots else node.overridden)
+            source = f'tuned: {tuned}' if tuned else 'from its swarm.yaml'
+            pushed = '; for the model of swarm.yaml, not the pushed one' if node.is_pushed else ''
+            print(escaped(f'{robot}/{name}:  # {source}{pushed}'))
+            for key, number in node.keys.items():
+                print(escaped(f'  {key}: {number}'))

@@ -64,6 +64,8 @@ class PolicyMethods(ClientMethods):
 
         :param subjects: keys of swarm.yaml by subject, such as `{'sign': {'confidence': 0.9}}`.
             Times are in s. None lets a key follow swarm.yaml again. Other keys stay as they are.
+            The keys of a model go under `<robot>/<node>`, such as
+            `{'robot_1/inference_node': {'temperature': 1.5}}`.
         """
         text = json.dumps(subjects, default=dict, allow_nan=False)
         return self._change('tune', text.encode(), timeout, request_id)

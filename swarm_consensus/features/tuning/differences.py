@@ -1,40 +1,20 @@
-"""Compares a swarm.yaml with the policies in force on a robot."""
+"""Compares a swarm.yaml with the policies and calibrations in force."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dataclasses import field
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.policy.settings import (
-    default_expiry_s,
-    dependent_defaults,
-    serving,
-)
+from swarm_consensus.core.decide.policy.settings import default_expiry_s, dependent_defaults
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, needs_restart
 from swarm_consensus.features.tuning.finding_kinds import POLICY_DIFFERS, POLICY_NEEDS_RESTART
-from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
-from swarm_consensus.features.tuning.settings import NO_TEMPERATURE
+from swarm_consensus.features.tuning.listing import PolicyDifference, PolicyListing, SubjectPolicy
+from swarm_consensus.features.tuning.model_differences import model_differences
 
 RESTART = 'give all robots this file, and restart them'
-
-
-@value
-class PolicyDifference:
-    """
-    One difference between the file and the swarm.
-
-    :param keys: the tuning that removes it; None lets a key follow the robots' files again.
-    """
-
-    subject: str
-    text: str
-    needs_restart: bool
-    keys: dict[str, Any] = field(default_factory=dict)
 
 
 def policy_differences(swarm: Swarm, listing: PolicyListing) -> list[PolicyDifference]:
@@ -51,8 +31,8 @@ def policy_differences(swarm: Swarm, listing: PolicyListing) -> list[PolicyDiffe
         else:
             side = 'file' if subject in swarm.subjects else 'swarm'
             text = f'subjects.{subject} is only in the {side}'
-            differences.append(PolicyDifference(subject, text, needs_restart=True))
-    return [*differences, *_of_temperatures(swarm, listing)]
+            differences.append(PolicyDifference((subject,), text))
+    return [*differences, *model_differences(swarm, listing)]
 
 
 def require_same_swarm(swarm: Swarm, listing: PolicyListing) -> None:
@@ -72,12 +52,23 @@ def policy_findings(swarm: Swarm, listing: PolicyListing) -> Iterator[Finding]:
         yield POLICY_NEEDS_RESTART.finding('; '.join(texts), RESTART, robots=robots)
 
 
+def held_subjects(differences: Sequence[PolicyDifference]) -> set[str]:
+    """Return the subjects that need a restart, or share a changed detector with one that does."""
+    held = {subject for found in differences if found.needs_restart for subject in found.subjects}
+    while True:
+        linked = [found.subjects for found in differences if held.intersection(found.subjects)]
+        if held.issuperset(subject for subjects in linked for subject in subjects):
+            return held
+        held.update(*linked)
+
+
 def requested_keys(differences: Iterable[PolicyDifference]) -> dict[str, dict[str, Any]]:
     """Return the request of `tune` that removes these differences, and changes no other key."""
-    subjects: dict[str, dict[str, Any]] = {}
+    request: dict[str, dict[str, Any]] = {}
     for found in differences:
-        subjects.setdefault(found.subject, {}).update(found.keys)
-    return subjects
+        for name, keys in found.request.items():
+            request.setdefault(name, {}).update(keys)
+    return request
 
 
 def _of_subject(swarm: Swarm, subject: str, running: SubjectPolicy) -> Iterator[PolicyDifference]:
@@ -86,7 +77,7 @@ def _of_subject(swarm: Swarm, subject: str, running: SubjectPolicy) -> Iterator[
     # A file has no labels if they come from a model that this machine lacks.
     if 'labels' in keys and labels_hash(keys['labels']) not in running.labels_hashes:
         text = f'subjects.{subject}.labels differ between the file and the swarm'
-        yield PolicyDifference(subject, text, needs_restart=True)
+        yield PolicyDifference((subject,), text)
     settings = next(each.settings for each in swarm.source.subjects if each.name.value == subject)
     for key, listed in running.keys.items():
         # A robot's profile has tuples where the file has lists.
@@ -105,22 +96,11 @@ def _of_subject(swarm: Swarm, subject: str, running: SubjectPolicy) -> Iterator[
         is_derived = key in settings and settings[key].is_derived
         is_written = key in settings and not is_derived
         if not is_written and key in running.overridden and running.overridden[key] == wanted:
-            yield PolicyDifference(subject, text, needs_restart=False, keys={key: None})
+            yield PolicyDifference((subject,), text, {subject: {key: None}})
         elif is_derived or needs_restart(key, wanted, running.keys):
-            yield PolicyDifference(subject, text, needs_restart=True)
+            yield PolicyDifference((subject,), text)
         else:
-            yield PolicyDifference(subject, text, needs_restart=False, keys={key: wanted})
-
-
-def _of_temperatures(swarm: Swarm, listing: PolicyListing) -> Iterator[PolicyDifference]:
-    nodes = next((robot.inference for robot in swarm.robots if robot.name == listing.robot), ())
-    for node in nodes:
-        wanted = node.parameters.get('temperature', NO_TEMPERATURE)
-        started = listing.temperatures.get(node.name, NO_TEMPERATURE)
-        if wanted != started:
-            subject = serving(swarm.subjects, node.parameters.get('subject', ''))
-            text = _both(f'temperature of {node.name}', wanted, started)
-            yield PolicyDifference(subject, text, needs_restart=True)
+            yield PolicyDifference((subject,), text, {subject: {key: wanted}})
 
 
 def _both(name: str, in_file: object, in_force: object) -> str:

@@ -1,11 +1,11 @@
-"""Manifest of the tuning of policies."""
+"""Manifest of the tuning of policies and models."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from swarm_consensus.core.base.graph.access import READ_STATUS, Right, Use, offer
-from swarm_consensus.core.base.graph.name import service
+from swarm_consensus.core.base.graph.access import LOCAL, READ_STATUS, Right, Use, offer
+from swarm_consensus.core.base.graph.name import OUT, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,
@@ -30,7 +30,7 @@ def _is_needed(core: Any) -> bool:
 
 MANIFEST = Manifest(
     name='tuning',
-    requires=('agreed',),
+    requires=('agreed', 'rollout'),
     findings='finding_kinds',
     consensus_settings=NodeSettings('settings:TuningSettings'),
     runtime=(
@@ -45,10 +45,18 @@ MANIFEST = Manifest(
         'client:PolicyMethods',
         'client:AsyncioPolicyMethods',
         title='Policies',
-        exports=('client:TuningOutcome', 'listing:PolicyListing,SubjectPolicy'),
+        exports=('client:TuningOutcome', 'listing:ModelCalibration,PolicyListing,SubjectPolicy'),
     ),
     verbs=(Verb('tune', 'cli'),),
     names=(
+        topic(
+            'model_calibration',
+            'std_msgs/msg/String',
+            'The keys of the models that `swarm tune` has set.',
+            OUT,
+            overridable=False,
+            stations=LOCAL,
+        ),
         service(
             'tune_policies',
             'KeyValue',

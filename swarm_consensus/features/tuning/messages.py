@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decide.policy.fitted_keys import FittedKeys
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.tuning.listing import PolicyListing
@@ -43,6 +44,13 @@ class PolicyListResponse(FeatureOutput):
 
     key: int
     listing: PolicyListing
+
+
+@value
+class CalibrationNotification(FeatureOutput):
+    """The tuned keys of this robot's nodes, by name; sent at boot and after each change."""
+
+    nodes: dict[str, FittedKeys]
 
 
 TuningInput = TuningRequest | PolicyListRequest

@@ -325,7 +325,9 @@ class InferenceNode(ManagedNode):
         self._camera = CameraHealth(self, group, values, self._input)
         if source.read is not None and values['rotate'] == AUTO:
             self._mount = CameraMount(self, group, values['places_frame'])
-        self._model_topics = ModelTopics(self, group, values, self._switch_file)
+        self._model_topics = ModelTopics(
+            self, group, values, self._switch_file, lambda: self._apply_parameters({})
+        )
         if values['exchange']:
             assert self._adoption is not None
             self._following = ModelFollowing(
@@ -366,7 +368,8 @@ class InferenceNode(ManagedNode):
         if self._output is None or self._rate is None or self._input is None:
             return
         values: Mapping[str, Any] = self._settings.values
-        self._output.apply_parameters({**values, **self._in_use.overrides})
+        overrides = self._model_topics.overrides(self._in_use) if self._model_topics else {}
+        self._output.apply_parameters({**values, **overrides})
         self._input.set_input_timeout(values['input_timeout'])
         if 'rate_max' in changed:
             self._rate.set_rate_max(values['rate_max'])

@@ -19,6 +19,7 @@ from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.trial_process import TrialRequest, TrialResult, run_trial
+from swarm_consensus.inference.node.tuned_keys import TunedKeys
 from swarm_consensus.inference.pushed.offers import (
     BUILDING_ENGINE,
     FileOffer,
@@ -53,6 +54,7 @@ class ModelSwitch:
         self,
         status: RunnerStatus,
         values: Mapping[str, Any],
+        tuned: TunedKeys,
         assignment: ModelAssignment,
         swap: Callable[[Network, FileOffer], None],
         failed: Callable[[Exception], None],
@@ -60,6 +62,7 @@ class ModelSwitch:
         self.status = status
         self.usable_message: bytes | None = None
         self._values = values
+        self._tuned = tuned
         self._swap = swap
         self._assignment = assignment
         self._running = FileOffer()
@@ -178,7 +181,9 @@ class ModelSwitch:
 
     def _running_values(self) -> dict[str, Any]:
         file = self._running_file()
-        return file.values if file else {**self._values, **self._running.overrides()}
+        values = file.values if file else {**self._values, **self._running.overrides()}
+        # The verdict then names a tuned key that the new file will not get.
+        return values | self._tuned.overrides(is_pushed=bool(self._running.revision))
 
     def _run_trial(
         self, offer: FileOffer, file: FilePreprocessing, time_max_s: float | None

@@ -1,4 +1,4 @@
-"""The topics on which inference_node learns of pushed files, and reports on them."""
+"""The topics on which inference_node gets pushed files and tuned keys, and reports on files."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.output import ActiveModel
+from swarm_consensus.inference.node.tuned_keys import TunedKeys
 from swarm_consensus.inference.pushed.offers import (
     FileOffer,
     ModelAssignment,
@@ -31,6 +32,7 @@ class ModelTopics:
     Subscribes to `model_assignments`, and publishes `model_status` after the first of them.
 
     :param swap: as in `ModelSwitch`.
+    :param retuned: called after `swarm tune` has changed a key of this node.
     :ivar switch: None in a swarm that has never used `swarm models`.
     """
 
@@ -40,15 +42,21 @@ class ModelTopics:
         group: CallbackGroup,
         values: Mapping[str, Any],
         swap: Callable[[Network, FileOffer], None],
+        retuned: Callable[[], None],
     ) -> None:
         self.switch: ModelSwitch | None = None
         self._node = node
         self._values = values
         self._swap = swap
+        self._tuned = TunedKeys(node, group, retuned)
         self._publisher = node.create_lifecycle_publisher(String, 'model_status', reliable_qos(1))
         self._subscription = node.create_subscription(
             String, 'model_assignments', self._on_assignments, latched_qos(1), callback_group=group
         )
+
+    def overrides(self, loaded: ActiveModel) -> dict[str, Any]:
+        """Return the parameters that `swarm tune` and a push replace for a model."""
+        return {**self._tuned.overrides(is_pushed=bool(loaded.revision)), **loaded.overrides}
 
     def report(self, loaded: ActiveModel) -> None:
         """Publish the status, given the running model."""
@@ -64,6 +72,7 @@ class ModelTopics:
 
     def destroy(self) -> None:
         """Stop the switch, and destroy the entities."""
+        self._tuned.destroy()
         self._node.destroy_subscription(self._subscription)
         if self.switch is not None:
             self.switch.stop()
@@ -84,6 +93,6 @@ class ModelTopics:
             subject = self._values['subject'] if has_subject_labels(self._values) else ''
             status = RunnerStatus(node.get_name(), subject)
             self.switch = ModelSwitch(
-                status, self._values, assignment, self._swap, node.raise_in_executor
+                status, self._values, self._tuned, assignment, self._swap, node.raise_in_executor
             )
         self.switch.assign(assignment)

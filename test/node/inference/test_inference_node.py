@@ -521,6 +521,15 @@ def test_dynamic_parameters_change_at_runtime_and_others_are_rejected(processes,
     assert not refused.successful
     assert probe.get_parameter(NODE, 'temperature') == 4.0
 
+    # A tuned temperature overrides the parameter, but was not fitted to a pushed file.
+    tuning = json.dumps({NODE: {'temperature': 2.0}})
+    probe.publisher(String, 'model_calibration', latched_qos(1)).publish(String(data=tuning))
+    tuned = log_softmax([2, 0, 0])
+    probe.wait_for(lambda: np.allclose(sensor.answer(message).log_likelihood, tuned, atol=1e-5))
+    push = json.dumps({passing.stem: {'current': {'revision': 7, 'path': str(passing)}}})
+    probe.publisher(String, 'model_assignments', latched_qos(1)).publish(String(data=push))
+    probe.wait_for(lambda: np.allclose(sensor.answer(message).log_likelihood, after, atol=1e-5))
+
 
 def test_misspelt_parameter_logs_a_suggestion(processes, model):
     node = start(processes, model=str(model), temprature=2.0)

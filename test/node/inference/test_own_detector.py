@@ -8,6 +8,7 @@ from swarm_testing.finding_codes import produces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.presence import SIDE, colour_detector, scene
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.smoke_swarms import run_command
 from vision_msgs.msg import Detection2D, Detection2DArray, ObjectHypothesisWithPose
 
 from swarm_consensus.core.health.finding import findings_from_text
@@ -27,12 +28,12 @@ subjects:
 """
 
 
-def detections(class_ids):
+def detections(class_ids, score):
     message = Detection2DArray()
     for class_id in class_ids:
         result = ObjectHypothesisWithPose()
         result.hypothesis.class_id = class_id
-        result.hypothesis.score = 0.8
+        result.hypothesis.score = score
         message.detections.append(Detection2D(results=[result]))
     return message
 
@@ -51,14 +52,14 @@ def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path
         decisions = probe.collect(Decision, 'decision', 100)
         diagnostics = probe.collect(DiagnosticArray, '/diagnostics', 100)
 
-        def show_until(condition, front, rear, person=0.0):
+        def show_until(condition, front, rear, person=0.0, score=0.8):
             def is_met():
                 image = Image(height=SIDE, width=SIDE, step=3 * SIDE, encoding='rgb8')
                 image.data = scene(random, person).tobytes()
                 camera.publish(image)
                 for topic, class_ids in zip(topics, (front, rear), strict=True):
                     if class_ids is not None:
-                        topic.publish(detections(class_ids))
+                        topic.publish(detections(class_ids, score))
                 probe.turn(0.2)
                 return condition()
 
@@ -96,3 +97,10 @@ def test_one_sighting_is_enough_and_absent_needs_each_camera(processes, tmp_path
         show_until(decided('absent'), [], [])
         show_until(undecided, [], None)
         show_until(decided('absent'), [], [])
+
+        # With the keys of the start, a score of 0.12 is a miss.
+        calibrated = tmp_path / 'calibrated.yaml'
+        text = (tmp_path / 'swarm.yaml').read_text()
+        calibrated.write_text(text.replace('topic: front', 'topic: front, sighting_score: 0.1'))
+        run_command(f'swarm tune {calibrated} --robot robot_1')
+        show_until(decided('present'), ['0'], [], score=0.12)

@@ -20,6 +20,7 @@ from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.interface.carried_items import CarriedItems
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.loop.values.profile import Profile
 from swarm_consensus.core.members.log_members import LogMembers
 from swarm_consensus.core.members.peer_tracker import PeerTracker
 from swarm_consensus.core.radio.runtime.sender import Sender
@@ -110,6 +111,7 @@ class Core:
 
     :param random: shared random generator; `random_for` gives a feature its own.
     :param arguments: the keyword arguments of `RobotRuntime` that are meant for features.
+    :param profile_of: takes a peer and the time; returns its profile, or None if it is unknown.
     :param decryptor: None if the swarm has no keys.
     :param carried: feature items carried by the evidence relay.
     :param interlock: keeps mission steps from running during a stop.
@@ -128,6 +130,7 @@ class Core:
     state: ReplicatedState
     members: PeerTracker
     log_members: LogMembers
+    profile_of: Callable[[str, int], Profile | None]
     sender: Sender
     decryptor: Decryptor | None
     coordinator: DecisionCoordinator

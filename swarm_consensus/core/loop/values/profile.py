@@ -27,6 +27,7 @@ class Profile:
     :param version: version of the package; '' if unknown, as for `commit`.
     :param settings: the values that must agree, by their key in swarm.yaml.
     :param models: SHA-256 of each model file, by its entry in swarm.yaml.
+    :param calibrations: the parameter `model_calibrations`, for `swarm tune`. It may differ.
     """
 
     version: str = ''
@@ -36,6 +37,7 @@ class Profile:
     )
     models: dict[str, str] = msgspec.field(default_factory=dict)
     policies: tuple[Policy, ...] = ()
+    calibrations: tuple[str, ...] = ()
 
 
 @value

@@ -316,6 +316,10 @@ class ProfileExchange(Feature):
             pending=bool(pending),
         )
 
+    def profile_of(self, robot: str, now_ns: int) -> Profile | None:
+        """Return the profile of a peer's newest boot; None if it has not arrived."""
+        return self._peer_state(robot, now_ns).profile
+
     def may_differ_in_leases(self, robot: str) -> bool:
         """Return whether a voter has another `clock_drift` than this robot, or an unknown one."""
         peer = self._peers.get(robot)

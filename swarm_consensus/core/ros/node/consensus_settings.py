@@ -83,7 +83,9 @@ def _profile_from(values: Mapping[str, Any], policies: tuple[Policy, ...]) -> Pr
     if not any(policy.level is Level.AGREED for policy in policies):
         # The other levels take a weight from the robot that has it.
         settings.pop('weights', None)
-    return replace(msgspec.convert(values.get(INSTALLED, {}), Profile), settings=settings)
+    installed = msgspec.convert(values.get(INSTALLED, {}), Profile)
+    calibrations = tuple(values.get('model_calibrations', ()))
+    return replace(installed, settings=settings, calibrations=calibrations)
 
 
 def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:

@@ -24,6 +24,7 @@ from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.inference.finding_kinds import DETECTIONS_UNUSABLE, LABEL_NEVER_DETECTED
 from swarm_consensus.inference.manifest import DETECTIONS_NODE
+from swarm_consensus.inference.node.tuned_keys import TunedKeys
 from swarm_consensus.inference.node.without_model.topic_node import SubjectStatus, TopicNode
 from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS
 from swarm_consensus.inference.subjects.foreign_detections import foreign_detections
@@ -46,6 +47,11 @@ class DetectionsNode(TopicNode):
     def __init__(self, **arguments: Any) -> None:
         super().__init__(DETECTIONS_NODE, DETECTIONS_PARAMETERS, **arguments)
         self._numbers = itertools.count(1)
+
+    def configure(self) -> None:
+        super().configure()
+        self._tuned = TunedKeys(self, self._group)
+        self._entities.append(self._tuned.destroy)
 
     def _prepare(self, values: Mapping[str, Any]) -> Sequence[str]:
         self._sources = foreign_detections(values)
@@ -80,7 +86,7 @@ class DetectionsNode(TopicNode):
                 yield SubjectStatus(subject, DiagnosticStatus.OK, f'reads {self._topic}')
 
     def _convert(self, message: Detection2DArray, arrival_ns: int) -> None:
-        values: Mapping[str, Any] = self._declared.values
+        values: Mapping[str, Any] = {**self._declared.values, **self._tuned.overrides()}
         stamp_ns = stamp_to_ns(message.header.stamp)
         if not 0 < stamp_ns < arrival_ns:
             stamp_ns = arrival_ns

@@ -36,8 +36,13 @@ def classifier(path, weights):
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory):
-    directory = tmp_path_factory.mktemp('push')
+def swarm_file(tmp_path_factory):
+    return tmp_path_factory.mktemp('push') / 'swarm.yaml'
+
+
+@pytest.fixture(scope='module')
+def swarm(swarm_file):
+    directory = swarm_file.parent
     classifier(directory / 'signs.onnx', [[9, 0], [0, 9]])
     np.savez(directory / 'batch.npz', inputs=np.eye(2), labels=[0, 1])
     with ready_swarm(directory, SWARM) as robots:
@@ -72,6 +77,11 @@ def wait_for_labels(beliefs, robots, labels):
     wait_until(lambda: all(beliefs[x] and beliefs[x][-1].labels == labels for x in robots))
 
 
+def wait_for_log_odds(beliefs, robots, log_odds):
+    wanted = pytest.approx(log_odds, abs=0.01)
+    wait_until(lambda: all(np.ptp(beliefs[x][-1].log_likelihood) == wanted for x in robots))
+
+
 def wait_for_choice(choice):
     wait_until(lambda: choice in command('decide', 'sign', '--robot', 'robot_1')[1])
 
@@ -101,8 +111,9 @@ def test_bad_files_are_refused_with_their_cause_and_nothing_changes(beliefs, tmp
 
 
 def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back(
-    swarm, beliefs, tmp_path
+    swarm, swarm_file, beliefs, tmp_path
 ):
+    """So does a tuned temperature, which holds only for the file of swarm.yaml."""
     labels = ['slow', 'halt', 'drive']
     small = classifier(tmp_path / 'small.onnx', [[0, 9, 0], [0, 0, 9]])
     file = with_ballast(small, tmp_path / 'new one.onnx', size=500_000)
@@ -110,11 +121,17 @@ def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back
     assert models().count('runs the file of swarm.yaml') == 3
     switch_off_robot_3(swarm)
     wait_for_choice('stop')
+    calibrated = swarm_file.with_name('calibrated.yaml')
+    calibrated.write_text(swarm_file.read_text().replace('input:', 'temperature: 3, input:'))
+    tune = f'swarm tune {calibrated} --robot robot_1'
+    assert 'Committed' in run_command(tune)
+    wait_for_log_odds(beliefs, ['robot_1', 'robot_2'], 9 / 3)
     output = models(f'push signs "{file}" --set temperature=2')
     assert 'accuracy unknown' in output and 'agrees on 0 of' in output
     assert output.count('runs new_one.onnx') == 2 and 'will catch up: robot_3' in output
     wait_for_choice('halt')
     assert np.ptp(beliefs['robot_1'][-1].log_likelihood) == pytest.approx(4.5)
+    assert 'not in force: the tuned temperature' in run_command(tune)
     swarm.start('robot_3')
     wait_for_labels(beliefs, ['robot_3'], labels)
 
@@ -125,6 +142,9 @@ def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back
     swarm.wait_for_quorum()
     assert models('rollback').count('runs the file of swarm.yaml') == 3
     wait_for_choice('stop')
+    wait_for_log_odds(beliefs, swarm.names, 9 / 3)
+    assert 'on robot_3 is now 1.0, was 3.0' in run_command(f'{tune} --reset')
+    wait_for_log_odds(beliefs, swarm.names, 9)
 
     async def roll_back_twice():
         async with SwarmClient.connect('robot_2') as client:

@@ -77,7 +77,7 @@ ROWS_MAX = {
         book.TASKS_MAX,
     ],
     'RolloutImage': [rollout.MODELS_MAX, rollout.REPORTS_MAX],
-    'TuningImage': [tuning.SUBJECTS_MAX, tuning.UNDO_STEPS_MAX],
+    'TuningImage': [tuning.SUBJECTS_MAX, tuning.UNDO_STEPS_MAX, tuning.MODELS_MAX],
 }
 IMAGES = (
     *(StateImage, deduplication.ClientIdsImage, ledger.LedgerImage, store.KeyValueImage),

@@ -301,8 +301,8 @@ def test_differences_name_the_keys_and_those_that_need_a_restart():
     assert not list(policy_findings(swarm_file(more=inference % 2), team.listing()))
     edited = swarm_file('level: fused, deadline: 500 ms', more=inference % 1)
     tunable, restart = policy_findings(edited, team.listing())
-    assert tunable.text == 'subjects.door.deadline (file = 0.5, swarm = 1.0)'
-    assert 'level (file = fused' in restart.text and '(file = 1.0, swarm = 2.0)' in restart.text
+    assert tunable.text.startswith('subjects.door.deadline (file = 0.5, swarm = 1.0); temperature')
+    assert 'level (file = fused' in restart.text
     # The asked robot alone has the edited file, so there is still something to tune.
     team.restart(['robot_1'], 'confidence: 0.7')
     (disputed,) = policy_findings(swarm_file('confidence: 0.7'), team.listing())
