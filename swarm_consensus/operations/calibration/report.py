@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.decide.values.types import Gossip
+from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 from swarm_consensus.operations.calibration.examples import FITTING_SHARE, UNKNOWN, Examples
@@ -72,7 +73,16 @@ def conclusion(study: Study) -> list[str]:
         verdict = _guarantee(study, right)
     if study.target.policy.labels == PRESENCE_LABELS:
         return [*_presence_mistakes(study), *verdict]
-    return [_unknown_things(study), *verdict]
+    return [_unknown_things(study), *_unmeasured_labels(study), *verdict]
+
+
+def _unmeasured_labels(study: Study) -> list[str]:
+    if not (labels := study.unmeasured_labels):
+        return []
+    return [
+        f'No held-out example: {abridged(labels)}. The figures say nothing about things with such '
+        'a label, which may all be decided wrongly. Add examples of them.'
+    ]
 
 
 def _presence_mistakes(study: Study) -> list[str]:
@@ -120,9 +130,12 @@ def _guarantee(study: Study, right: float) -> list[str]:
     teams = robots_text(largest)
     if smallest < largest:
         teams = f'any number of robots from {smallest} (the quorum) to {largest}'
+    things = 'things like these'
+    if unmeasured := study.unmeasured_labels:
+        things += f', but not at those with the label {abridged(unmeasured)}'
     claim = (
         f'with `confidence: {study.confidence}`, at least {100 * right:g}% of the DECIDED answers '
-        f'are right, for {teams} and one look each at things like these.'
+        f'are right, for {teams} and one look each at {things}.'
     )
     if study.target.policy.gossip is Gossip.ROBUST:
         text = f'Estimate: {claim} It is no guarantee, because robust gossip depends on the links.'

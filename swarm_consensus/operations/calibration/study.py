@@ -96,6 +96,13 @@ class Study:
         return self.target.policy.confidence if self.confidence is None else self.confidence
 
     @property
+    def unmeasured_labels(self) -> list[str]:
+        """Return the labels that no held-out thing has."""
+        measured = set(self.truth.tolist())
+        labels = self.target.policy.labels
+        return [label for index, label in enumerate(labels) if index not in measured]
+
+    @property
     def has_failed(self) -> bool:
         """Return whether a guarantee was asked for in vain."""
         return self.requirement.right is not None and self.confidence is None

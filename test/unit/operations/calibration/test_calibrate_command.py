@@ -102,6 +102,19 @@ def test_recorded_beliefs_give_the_same_result_as_their_logits(capsys):
     assert '--recorded-temperature 3.0' in capsys.readouterr().err
 
 
+def test_label_without_an_example_is_named_and_left_out_of_the_guarantee(capsys):
+    examples = gaussian_examples(300)
+    kept = examples.subset(examples.truth != LABELS.index('blue'))
+    np.savez('all.npz', logits=examples.logits, truth=examples.truth)
+    np.savez('kept.npz', logits=kept.logits, truth=kept.truth)
+    assert calibrate('all.npz --right 80%') == 0
+    assert 'blue' not in capsys.readouterr().out
+    assert calibrate('kept.npz --right 80%') == 0
+    output = capsys.readouterr().out.replace('\n', ' ')
+    assert 'No held-out example: blue.' in output
+    assert 'things like these, but not at those with the label blue.' in output
+
+
 def test_nothing_is_written_without_the_wanted_guarantee():
     np.savez('run.npz', logits=EXAMPLES.logits, truth=EXAMPLES.truth)
     assert calibrate('run.npz --right 99% --write') == 1
