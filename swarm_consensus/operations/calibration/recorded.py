@@ -7,8 +7,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
-import zipfile
-import zlib
 
 import numpy as np
 from numpy.typing import NDArray
@@ -17,6 +15,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.likelihood import SUM_TOLERANCE
+from swarm_consensus.operations.calibration.archives import read_arrays
 from swarm_consensus.operations.calibration.examples import (
     UNKNOWN,
     CalibrationError,
@@ -25,11 +24,18 @@ from swarm_consensus.operations.calibration.examples import (
     random_split,
 )
 from swarm_consensus.operations.calibration.label_names import LabelMatcher, loose
+from swarm_consensus.operations.calibration.limits import COLUMNS_MAX, NUMBERS_MAX, THINGS_MAX
 from swarm_consensus.operations.calibration.tables import read_table
 from swarm_consensus.operations.calibration.target import CalibrationTarget
 
 # The largest team is the one for which at least this share of the things has enough beliefs.
 COMPLETE_SHARE_MIN = 0.8
+_ARRAY_SIZES_MAX = {
+    'logits': NUMBERS_MAX,
+    'truth': THINGS_MAX,
+    'calibration': THINGS_MAX,
+    'labels': COLUMNS_MAX,
+}
 
 
 @value
@@ -185,11 +191,7 @@ def read_logits(
 
 
 def _arrays(path: Path) -> dict[str, NDArray[Any]]:
-    try:
-        with path.open('rb') as stream, np.lib.npyio.NpzFile(stream) as archive:
-            arrays = {name: np.asarray(archive[name]) for name in archive.files}
-    except (ValueError, EOFError, zipfile.BadZipFile, zlib.error) as error:
-        raise CalibrationError(f'{path} is not a valid .npz file: {error}') from error
+    arrays = read_arrays(path, _ARRAY_SIZES_MAX)
     if not arrays.keys() >= {'logits', 'truth'}:
         raise CalibrationError(f'{path} needs the arrays `logits` and `truth`')
     logits = arrays['logits']

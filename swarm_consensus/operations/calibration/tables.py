@@ -4,16 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 import csv
-import io
 import math
 from pathlib import Path
 import re
 
-from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text, normalize_text
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
 from swarm_consensus.operations.calibration.label_names import loose
+from swarm_consensus.operations.calibration.limits import (
+    CELLS_MAX,
+    COLUMNS_MAX,
+    TABLE_BYTES_MAX,
+    read_lines,
+    require_at_most,
+)
 
 # The headings that each column may have, in order of preference.
 HEADINGS = {
@@ -25,6 +30,8 @@ HEADINGS = {
     'end': ('end', 'stop', 'to', 'until'),
 }
 _DELIMITERS = ',;\t|'
+# The header must be among so many first lines.
+_HEADER_LINE_MAX = 50
 # Seconds, with or without their unit; or m:ss, or h:mm:ss. All may have decimals.
 _SECONDS = re.compile(r'(\d+\.?\d*(?:e[+-]?\d{1,2})?|\.\d+) ?s?')
 _CLOCK_TIME = re.compile(r'(?:(\d{1,3}):(?=[0-5]\d:))?(\d{1,4}):([0-5]\d(?:\.\d+)?)')
@@ -112,18 +119,17 @@ def read_table(path: Path, *layouts: Sequence[str]) -> CsvTable:
     """
     Read the rows below the first one that has all columns of one of the layouts.
 
-    :raises CalibrationError: there is no such row, or the file is malformed.
+    :raises CalibrationError: there is no such row, or the file is malformed or too large.
     :raises OSError: the file cannot be read.
     """
+    lines = read_lines(path, TABLE_BYTES_MAX, ' (in a spreadsheet, as "CSV UTF-8")')
+    for delimiter in _DELIMITERS:
+        require_at_most(path, sum(line.count(delimiter) for line in lines), CELLS_MAX, 'cells')
     try:
-        text = normalize_text(decode_text(path.read_bytes(), path))
-    except NotUtf8Error as error:
-        raise CalibrationError(f'{error} (in a spreadsheet, as "CSV UTF-8")') from None
-    lines = io.StringIO(text, newline=None).readlines()
-    try:
-        for number, line in enumerate(lines, 1):
+        for number, line in enumerate(lines[:_HEADER_LINE_MAX], 1):
             for delimiter in _DELIMITERS:
                 cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True))
+                require_at_most(path, len(cells), COLUMNS_MAX, 'columns')
                 headings = tuple(cell.strip() for cell in cells)
                 columns = _columns(headings)
                 if len(headings) > 1 and any(columns.keys() >= set(keys) for keys in layouts):
@@ -149,6 +155,7 @@ def _rows(
 ) -> Iterator[CsvRow]:
     width = len(headings)
     reader = csv.reader(lines[header_line:], delimiter=delimiter, skipinitialspace=True)
+    rows = 0
     for raw in reader:
         place = f'{path.name}:{header_line + reader.line_num}'
         cells = tuple(cell.strip() for cell in raw)
@@ -157,4 +164,7 @@ def _rows(
                 f'{place}: {len(cells)} cells for {width} columns; quote cells with {delimiter!r}'
             )
         if any(cells) and cells != headings:
+            rows += 1
+            # A short row is filled up, so a small file can describe a huge table.
+            require_at_most(path, rows * width, CELLS_MAX, 'cells')
             yield CsvRow(place, (cells + ('',) * width)[:width])

@@ -14,6 +14,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.operations.calibration.examples import UNKNOWN, CalibrationError, Indices, Note
 from swarm_consensus.operations.calibration.label_names import LabelMatcher
+from swarm_consensus.operations.calibration.limits import PERIODS_MAX, require_at_most
 from swarm_consensus.operations.calibration.subscriber import ABSENT, NEITHER, PRESENT, stretches
 from swarm_consensus.operations.calibration.tables import read_table
 
@@ -107,6 +108,7 @@ def read_periods(path: Path, matcher: LabelMatcher, note: Note) -> list[Labelled
     :raises CalibrationError: the table is invalid, or has no row with an object.
     """
     table = read_table(path, ('start', 'end'))
+    require_at_most(path, len(table.rows), PERIODS_MAX, 'periods')
     truths = dict.fromkeys(table.rows, PRESENT)
     if table.rows and 'label' in table.columns:
         labels = {row: row.required(table.columns['label']) for row in table.rows}
