@@ -17,6 +17,7 @@ from swarm_consensus.cli._feed.formats import Format, format_of, require
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.client.cli.arguments import file_name
+from swarm_consensus.core.decide.policy.fitted_keys import RANGES
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -24,6 +25,11 @@ from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_M
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.operations.calibration import recorded, report, video_report
 from swarm_consensus.operations.calibration.belief_messages import things_in_messages
+from swarm_consensus.operations.calibration.data_sets.things import (
+    describes_data_set,
+    presence_things,
+    read_annotations,
+)
 from swarm_consensus.operations.calibration.examples import CalibrationError, Examples
 from swarm_consensus.operations.calibration.image_files import PhotographedThing, find_things
 from swarm_consensus.operations.calibration.label_names import OTHER_LABELS, LabelMatcher
@@ -63,16 +69,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'data',
         type=Path,
         help='directory with a directory of images for each label, and `unknown` for other '
-        'things; a video or a recording of a camera, for a subject with `detect`; or beliefs in '
-        'a recording, a .csv or a .npz file',
+        'things; for a subject with `detect`, also a YOLO, COCO or VOC data set, a video or a '
+        'recording of a camera; or beliefs in a recording, a .csv or a .npz file',
     )
     parser.add_argument('--subject', help='the subject to calibrate, if there are several')
     parser.add_argument(
         '--truth',
         type=Path,
-        metavar='CSV',
-        help='table with the true label of each file or thing; for a video, with the columns '
-        '`start,end` of each time at which the object was there',
+        metavar='FILE',
+        help='CSV table with the true label of each file or thing; for a video, with the columns '
+        '`start,end` of each time at which the object was there; or the COCO file or data.yaml of '
+        'the images',
     )
     parser.add_argument(
         '--topic', help='the images or detections to use, if a recording has several'
@@ -285,11 +292,9 @@ def _offer_edits(
         return
     write_edits(swarm, target, edits)
     print(f'The lines are now in {swarm.file.name}. If the robots are already running:')
-    if target.classifiers:
-        section = target.classifiers[0].section
-        print(f'  restart them with this file, for the lines under `{section}`')
-    if ('subjects', target.policy.name) in edits:
-        print(f'  run `swarm tune {shlex.quote(arguments.file)}`, for the lines under `subjects`')
+    if any(edits[entry.path].keys() - RANGES.keys() for entry in target.classifiers):
+        print('  restart them with this file, because the pre-processing has changed; then')
+    print(f'  run `swarm tune {shlex.quote(arguments.file)}`')
 
 
 def _read_data(
@@ -299,15 +304,12 @@ def _read_data(
     data = arguments.data
     random = np.random.default_rng(abs(arguments.seed))
     matcher = LabelMatcher(target.policy.labels, arguments.other_labels, _say)
-    if data.is_dir() and format_of(data) is not Format.RECORDING:
+    if describes_data_set(data) or (data.is_dir() and format_of(data) is not Format.RECORDING):
         # Imported late, because only images need onnxruntime.
         from swarm_consensus.operations.calibration.photographs import PhotographRun
 
         photographs = PhotographRun(target.for_images(), random, _say, _progress)
-        things = find_things(
-            data, arguments.truth, matcher, _say, single_views=arguments.single_views
-        )
-        examples = photographs.examples(things)
+        examples = photographs.examples(_photographed_things(arguments, target, matcher))
         return photographs.target, examples, photographs.corrections
     fitted = target.for_beliefs()
     if fitted != target and arguments.recorded_temperature:
@@ -330,6 +332,21 @@ def _read_data(
             'holds only for the settings under `inference` with which the beliefs were made.'
         )
     return fitted, examples, [{} for _ in fitted.classifiers]
+
+
+def _photographed_things(
+    arguments: argparse.Namespace, target: CalibrationTarget, matcher: LabelMatcher
+) -> list[PhotographedThing]:
+    data = arguments.data
+    truth = arguments.truth
+    if target.detects and (annotations := read_annotations(data, truth, _say)):
+        return presence_things(annotations, target.detected_classes, _say)
+    if describes_data_set(data) or describes_data_set(truth):
+        raise CalibrationError(
+            f'a data set with boxes calibrates a subject with `detect`, which '
+            f'"{target.policy.name}" lacks; give a directory of images for each label'
+        )
+    return find_things(data, truth, matcher, _say, single_views=arguments.single_views)
 
 
 def _read_beliefs(

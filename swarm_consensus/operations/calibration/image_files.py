@@ -11,7 +11,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.calibration.examples import CalibrationError, Note
 from swarm_consensus.operations.calibration.label_names import LabelMatcher, loose
-from swarm_consensus.operations.calibration.tables import CsvRow, read_table
+from swarm_consensus.operations.calibration.tables import read_table
 
 _SUFFIXES = '.bmp .gif .jfif .jpeg .jpg .pgm .png .ppm .tif .tiff .webp'.split()
 _UNSUPPORTED_SUFFIXES = ('.avif', '.dng', '.heic', '.heif')
@@ -56,10 +56,15 @@ def find_things(
             f'{directory} has no labelled images: put them into a directory for each label, or '
             'give a table with --truth'
         )
-    return _without_copies(sorted(things, key=lambda thing: thing.files), note)
+    return without_copies(things, note)
 
 
-def _walk(directory: Path, ancestors: tuple[Path, ...] = ()) -> Iterator[Path]:
+def is_image(file: Path) -> bool:
+    """Return whether a file exists, and has the suffix of a supported image format."""
+    return file.suffix.lower() in _SUFFIXES and file.is_file()
+
+
+def walk(directory: Path, ancestors: tuple[Path, ...] = ()) -> Iterator[Path]:
     """Yield the visible files, and follow links unless they form a loop."""
     real = directory.resolve()
     if real in ancestors:
@@ -68,7 +73,7 @@ def _walk(directory: Path, ancestors: tuple[Path, ...] = ()) -> Iterator[Path]:
         if path.name.startswith(_IGNORED_PREFIXES):
             continue
         if path.is_dir():
-            yield from _walk(path, (*ancestors, real))
+            yield from walk(path, (*ancestors, real))
         else:
             yield path
 
@@ -77,19 +82,20 @@ def _images(directory: Path, note: Note) -> list[Path]:
     images = []
     unsupported = []
     others = []
-    for file in _walk(directory):
-        if file.suffix.lower() in _SUFFIXES and file.is_file():
+    for file in walk(directory):
+        if is_image(file):
             images.append(file)
         elif file.suffix.lower() in _UNSUPPORTED_SUFFIXES:
             unsupported.append(file)
         else:
             others.append(file)
-    _report_skipped(unsupported, 'their format cannot be decoded (export them as JPEG)', note)
-    _report_skipped(others, 'they are not images', note)
+    report_skipped(unsupported, 'their format cannot be decoded (export them as JPEG)', note)
+    report_skipped(others, 'they are not images', note)
     return images
 
 
-def _report_skipped(files: Sequence[Path], reason: str, note: Note) -> None:
+def report_skipped(files: Sequence[Path], reason: str, note: Note) -> None:
+    """Name some files that are not used, and why."""
     if files:
         note(f'Skipped, as {reason}: {abridged([file.name for file in files])}')
 
@@ -104,7 +110,7 @@ def _by_directory(directory: Path, images: list[Path], single_views: bool, note:
             continue
         is_alone = single_views or len(below) == 1
         groups[label, str(file if is_alone else file.parent)].append(file)
-    _report_skipped(unlabelled, "they are in no label's directory", note)
+    report_skipped(unlabelled, "they are in no label's directory", note)
     if with_views := sum(len(files) > 1 for files in groups.values()):
         note(
             f'{with_views} subdirectories are taken as the views of one thing each. If their '
@@ -124,10 +130,7 @@ def _by_table(directory: Path, images: list[Path], path: Path, note: Note) -> _G
     missing = []
     for row in table.labelled_rows(note):
         named = Path(row.required(table.columns['file']).replace('\\', '/'))
-        candidates = by_name[loose(named.name)]
-        if directory / named in candidates:
-            candidates = [directory / named]
-        image = _named_image(row, named, candidates, directory)
+        image = named_image(row.place, named, by_name[loose(named.name)], directory)
         if image is None:
             missing.append(named)
             continue
@@ -139,14 +142,20 @@ def _by_table(directory: Path, images: list[Path], path: Path, note: Note) -> _G
                 f'{row.place}: "{thing}" is "{label}" here, and "{labels[thing]}" above'
             )
         groups[labels[thing], thing].append(image)
-    _report_skipped(missing, f'{directory} has no such images', note)
+    report_skipped(missing, f'{directory} has no such images', note)
     unlisted = set(images).difference(*groups.values())
-    _report_skipped(sorted(unlisted), 'the table has no label for them', note)
+    report_skipped(sorted(unlisted), 'the table has no label for them', note)
     return groups
 
 
-def _named_image(row: CsvRow, named: Path, candidates: list[Path], directory: Path) -> Path | None:
-    """Return the candidate whose directories match, as far as both paths have any."""
+def named_image(place: str, named: Path, candidates: list[Path], directory: Path) -> Path | None:
+    """
+    Return the candidate whose directories match, as far as both paths have any.
+
+    :raises CalibrationError: several do; the message begins with `place`.
+    """
+    if directory / named in candidates:
+        return directory / named
     matches = []
     for file in candidates:
         own = reversed(file.parent.relative_to(directory).parts)
@@ -154,16 +163,16 @@ def _named_image(row: CsvRow, named: Path, candidates: list[Path], directory: Pa
         if all(loose(actual) == loose(written) for actual, written in pairs):
             matches.append(file)
     if len(matches) > 1:
-        raise CalibrationError(f'{row.place}: "{named}" can mean {matches[0]} or {matches[1]}')
+        raise CalibrationError(f'{place}: "{named}" can mean {matches[0]} or {matches[1]}')
     return matches[0] if matches else None
 
 
-def _without_copies(things: list[PhotographedThing], note: Note) -> list[PhotographedThing]:
-    """Drop repeated files, which would pass for independent evidence."""
+def without_copies(things: list[PhotographedThing], note: Note) -> list[PhotographedThing]:
+    """Sort the things, and drop repeated files, which would pass for independent evidence."""
     seen = set()
     copies = []
     kept = []
-    for thing in things:
+    for thing in sorted(things, key=lambda thing: thing.files):
         files = []
         for file in thing.files:
             # Under another label, a copy stays: dropping it could hide a wrong answer.
@@ -175,5 +184,5 @@ def _without_copies(things: list[PhotographedThing], note: Note) -> list[Photogr
             seen.add(key)
         if files:
             kept.append(PhotographedThing(tuple(files), thing.truth))
-    _report_skipped(copies, 'they are copies of other images', note)
+    report_skipped(copies, 'they are copies of other images', note)
     return kept

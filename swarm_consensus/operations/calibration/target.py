@@ -141,6 +141,13 @@ class CalibrationTarget:
         """Return whether detectors answer the subject."""
         return any(entry.detects for entry in self.classifiers)
 
+    @property
+    def detected_classes(self) -> list[str]:
+        """Return the classes of the subject's `detect`."""
+        detectors = (entry for entry in self.classifiers if entry.detects)
+        groups = (grouped(x.values['detect'])[x.answered(self.policy.name)] for x in detectors)
+        return sorted({name for group in groups for name in group})
+
     def for_images(self) -> CalibrationTarget:
         """Return the target for labelled images. With `fusion: any`, robots share no things."""
         self._require_one_entry_a_robot()

@@ -164,7 +164,7 @@ def test_fit_to_a_video_removes_its_false_all_clear_and_states_its_limits(capsys
     assert row(output, 'fitted')[1:] == (0, 0)
     assert 'longest false all-clear is from 0:12' in output
     assert '0 of 1 visit. Up to 95% of such visits' in output
-    assert 'from the video that the keys were fitted to' in output and 'swarm tune' not in output
+    assert 'from the video that the keys were fitted to' in output and 'swarm tune' in output
     assert load_swarm(FILE).robots[1].inference[0].parameters['absent_after'] > 3
     assert '# mine' in FILE.read_text()
     assert Path('calibration.png').read_bytes().startswith(b'\x89PNG')
