@@ -802,10 +802,10 @@ inference:
   # for most detectors.
   #output: ""
   # Layout of the outputs of a detector, as docs/detectors.md lists them. `auto`: recognised from
-  # the model. One of auto, yolov5, yolov8, yolox, end_to_end, rtdetr, detr, ssd.
+  # the model. One of auto, yolov5, yolov6, yolov7, yolov8, yolox, end_to_end, rtdetr, detr, ssd.
   #detector: auto
-  # Function that turns the logits of the layout `detr` into scores. `auto`: from the model's
-  # metadata, otherwise guessed, with a warning. One of auto, sigmoid, softmax.
+  # Function that turns a detector's logits into scores. `auto`: from the model; one that does not
+  # show it is refused. One of auto, sigmoid, softmax.
   #activation: auto
   # A detector publishes only these labels. Empty: all except the background.
   #classes: []
@@ -820,8 +820,8 @@ inference:
   #detections_max: 100
   # Meaning of a classifier's outputs. `scores`: an independent number between 0 and 1 for each
   # label, as from a Sigmoid. A single output is about the second of two labels. `auto`: from the
-  # model's metadata, or `probabilities` for a single Sigmoid, otherwise `logits`. One of auto,
-  # logits, probabilities, log_probabilities, scores.
+  # model's graph and a trial run; a model that does not show it is refused. One of auto, logits,
+  # probabilities, log_probabilities, scores.
   #output_kind: auto
   # Divisor of a classifier's logits. Set it above 1 if the model is overconfident. Between 0.01 and
   # 100. Can be changed while the node runs.
@@ -865,6 +865,11 @@ inference:
   # Fraction of each side that a classifier keeps, around the centre, after `crop` and `fit`; timm
   # calls it `crop_pct`. 0: from the model's metadata, otherwise 1. Between 0 and 1.
   #crop_fraction: 0.0
+  # The pixels on which the model was trained. `imagenet`: its mean and std, and for a classifier
+  # its centre crop; `unit`: 0 to 1; `symmetric`: -1 to 1; `raw`: 0 to 255. `scale`, `mean` and
+  # `std` replace these numbers. `auto`: from the model; one that does not show it is refused. One
+  # of auto, imagenet, unit, symmetric, raw.
+  #normalisation: auto
   # Factor for each value, before `mean` and `std`. 0: 1/255 for 8-bit and 1/65535 for 16-bit
   # pixels, otherwise 1. Between -1000000000 and 1000000000.
   #scale: 0.0
@@ -874,9 +879,6 @@ inference:
   # Divisor after `mean`: one number for all channels, or one for each. Empty: 1, or from the
   # model's metadata if `scale` and `mean` are not set either. At least 1e-09.
   #std: []
-  # Marks `scale`, `mean` and `std` as a guess of `swarm init`, of which `swarm check` and the node
-  # warn. Remove it when you have compared them with the training.
-  #normalisation_assumed: false
   # Stretch the values of a 16-bit or float gray image, such as a thermal one, to the range of an
   # 8-bit image, before `scale`, `mean` and `std`.
   #stretch_range: false
@@ -905,7 +907,8 @@ inference:
   # Let idle threads of onnxruntime spin. The model gets a little faster, and all other nodes
   # slower.
   #spin: false
-  # Test runs on zeros at start, so that the first frame is not slow. Between 1 and 100 runs.
+  # Test runs at start, so that the first frame is not slow. There are at least 2. Between 1 and 100
+  # runs.
   #warm_up_runs: 3
   # Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit. Between 0 and
   # 10000 Hz. Can be changed while the node runs.

@@ -44,7 +44,7 @@ IMAGENET = PixelRange(1.0, (0.485, 0.456, 0.406), (0.229, 0.224, 0.225))
 UNIT = PixelRange(1.0)
 SYMMETRIC = PixelRange(1.0, (0.5,), (0.5,))
 RAW = PixelRange(255.0)
-# The values of the keys in ONNX's docs/MetadataProps.md, which ignore the letter case.
+# The values of the keys in the ONNX standard, which ignore the letter case.
 _STANDARD_RANGES = {'nominalrange_0_255': RAW, 'normalized_0_1': UNIT, 'normalized_1_1': SYMMETRIC}
 _STANDARD_BGR = 'bgr8'
 

@@ -13,7 +13,6 @@ import numpy as np
 from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.inference.camera_check import CameraCheck
 from swarm_consensus.inference.compressed import decode_file
-from swarm_consensus.inference.dry_run import dry_run
 from swarm_consensus.inference.errors import FrameError, InvalidOutputError, NonFiniteOutputError
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.inference.model import LoadedModel
@@ -126,8 +125,8 @@ class PhotographRun:
         model = load_classifier(entry, {})
         if not model.spec.input.is_picture:
             raise CalibrationError(f'{entry.name} takes no images; give recorded beliefs')
-        for warning in filter(None, (dry_run(model), *model.info.warnings)):
-            self._note(warning)
+        for warning in model.info.warnings:
+            self._note(f'{entry.name}: {warning}')
         known = [thing for thing in fitting if thing.truth != UNKNOWN]
         sample = [known[index] for index in self._random.permutation(len(known))[:TRIAL_THINGS_MAX]]
         images = (
