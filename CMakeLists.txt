@@ -142,6 +142,7 @@ set(interface_files
   msg/WorkerDirective.msg
   msg/WorkerState.msg
   msg/WorkerSummary.msg
+  msg/ZoneView.msg
   ${services}
 )
 rosidl_generate_interfaces(${PROJECT_NAME}

@@ -103,6 +103,8 @@ topics:
   #belief: belief
   # Topic. Measurements of this robot for the subjects of numbers, to consensus_node.
   #measurement: measurement
+  # Topic. What this robot's cameras see of each zone, from inference_node to consensus_node.
+  #zone_view: zone_view
   # Topic. Detections in the images of this robot.
   #detections: detections
   # Topic. The images with the boxes of the detections, while there is a subscriber.
@@ -1346,6 +1348,10 @@ subjects:
     # With `detect`: the robots look at the same place, so `absent` needs evidence from only a
     # majority of those with the detector. False: from all. A sighting always prevents `absent`.
     #same_place: false
+    # Only in swarm.yaml, with `detect` and one fixed camera: a polygon in its image, as `[[x, y],
+    # ...]` in fractions of the width and height. Only boxes that stand in it count. Between 0 and
+    # 1.
+    #image_zone: []
     # Only in swarm.yaml, instead of `labels`: some labels of a classifier, or a mapping from each
     # answer to its labels. All remaining labels are the answer `other`.
     #select: []
@@ -1358,6 +1364,10 @@ subjects:
     #tolerance: []
     # Those of `numbers` that are angles in radians, and wrap round.
     #angles: []
+    # With `detect`: a polygon in the frame of the map, as `[[x, y], ...]`. Each robot gives
+    # evidence only for the part that it sees. It changes the defaults of other keys, as
+    # docs/zones.md lists. As a ROS parameter it is a flat list. In m.
+    #zone: []
     # Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
     # robots that lie, `committed` goes into the replicated log. One of fused, agreed, committed.
     #level: committed

@@ -163,6 +163,8 @@ def _answers(swarm: Swarm, subject: str) -> str:
     if policy.fusion != ANY:
         return among
     absent, present = policy.labels
+    if policy.zone:
+        return f'{among}: {absent} needs the whole zone to be seen, by any robots together'
     robots = quorum_of(policy.quorum, len(swarm.robots), ANY)
     return f'{among}: {present} needs one sure robot, and {absent} needs {robots}'
 

@@ -43,6 +43,7 @@ from swarm_consensus.inference.subjects.yaml_keys import (
     with_listed_groups,
     with_questions,
 )
+from swarm_consensus.inference.zones.yaml_keys import POLYGON_KEYS
 
 KEY = 'labels_file'
 # The parameters that only the subject of a node can set.
@@ -194,7 +195,11 @@ INFERENCE = NodeList(
     'inference',
     'One inference_node for each entry.',
     INFERENCE_PARAMETERS,
-    {'robot': 'robots', **{key: f'subjects.<name>.{key}' for key in _FROM_SUBJECT}},
+    {
+        'robot': 'robots',
+        **{key: f'subjects.<name>.{key}' for key in _FROM_SUBJECT},
+        **{name: f'subjects.<name>.{key}' for key, name in POLYGON_KEYS.items()},
+    },
     INFERENCE_NODE,
     derived=subject_labels,
     override='{rate_max: 5 Hz}',

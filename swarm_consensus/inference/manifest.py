@@ -27,6 +27,7 @@ MANIFEST = Manifest(
                 'model_status',
                 'blind_images',
                 'measurement',
+                'zone_view',
             ),
             subscribes=(
                 'flow',

@@ -26,6 +26,10 @@ class InferenceSettings(SettingsGroup):
     each subject with `detect` that no other entry of the robot names."""
     detect: tuple[str, ...] = ()
     """The subjects that a detector answers, as `<subject>=<label>` for each label that counts."""
+    zones: tuple[str, ...] = ()
+    """The subjects of `detect` that have a `zone`, as `<subject>=<x> <y> <x> <y> ...`."""
+    image_zones: tuple[str, ...] = ()
+    """Likewise for those that have an `image_zone`."""
     sighting_score: Annotated[float, Option(0.01, 1.0, tunable=True)] = 0.5
     """With `detect`: a box with this score is a sure sighting. One with half of it is doubtful, and
     below a third of it the image is a miss."""

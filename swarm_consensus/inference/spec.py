@@ -14,9 +14,10 @@ import math
 from typing import Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import distinct
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS, selected_labels
+from swarm_consensus.inference.subjects.questions import selected_labels
 
 # Lets the model determine a value: the default here, or the convention of its detector family.
 AUTO = 'auto'

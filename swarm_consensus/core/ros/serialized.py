@@ -14,7 +14,7 @@ from __future__ import annotations
 from functools import lru_cache
 import struct
 
-from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, BeliefUnreadable
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, BeliefUnreadable, zone_belief
 from swarm_consensus.core.decide.policy.policy import Policies
 from swarm_consensus.core.decide.values.estimates import measurement_row
 from swarm_consensus.core.loop.values.events import FrameArrived, FrameUnreadable
@@ -180,6 +180,26 @@ def measurement_from_serialized(
         log_likelihood=measurement_row(values, deviations),
         age_ns=max(0, now_ns - stamp_ns),
     )
+
+
+def zone_view_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnreadable:
+    """Parse a serialized ZoneView, or return BeliefUnreadable; see `belief_from_serialized`."""
+    order = ORDERS.get(data[:2])
+    if order is None:
+        return BeliefUnreadable()
+    reader = CdrReader(data, order)
+    try:
+        stamp_ns = reader.stamp_ns()
+        reader.text()  # frame
+        reader.text()  # robot
+        subject = reader.text()
+        zone = _read_doubles(reader)
+        cells = bytes(reader.octets())
+    except (struct.error, ValueError):
+        return BeliefUnreadable()
+    if not zone or not cells:
+        return BeliefUnreadable()
+    return zone_belief(subject, zone, cells, max(0, now_ns - stamp_ns))
 
 
 def _read_doubles(reader: CdrReader) -> tuple[float, ...]:

@@ -15,8 +15,6 @@ from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.labels import background_classes, why_not_a_label
 
-# The labels of a subject with `detect`. `fusion: any` takes the second for the sighting.
-PRESENCE_LABELS = ('absent', 'present')
 # The last label of a subject with `select`.
 REST_LABEL = 'other'
 

@@ -1,5 +1,5 @@
 """
-Resolves the keys `detect`, `same_place` and `select` of the subjects in swarm.yaml.
+Resolves the keys `detect`, `same_place`, `image_zone` and `select` of the subjects in swarm.yaml.
 
 They become ordinary labels and policy keys of the subject, and parameters of its inference nodes
 (questions.py). consensus_node never sees them.
@@ -8,13 +8,14 @@ They become ordinary labels and policy keys of the subject, and parameters of it
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.core.decide.policy.settings import QUESTION_PARAMETERS, serving
 from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
     ReadingState,
@@ -28,11 +29,17 @@ from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.inference.image_topics import PICTURES
 from swarm_consensus.inference.subjects.questions import (
-    PRESENCE_LABELS,
     REST_LABEL,
     answered_subjects,
     grouped,
     selected_labels,
+)
+from swarm_consensus.inference.zones.yaml_keys import (
+    POLYGON_KEYS,
+    flat_corners,
+    polygon_parameters,
+    polygon_problems,
+    zone_policy,
 )
 
 _KEYS = tuple(parameter.name for parameter in QUESTION_PARAMETERS)
@@ -46,9 +53,11 @@ _Subjects = Mapping[str, EntryDraft]
 
 
 def with_listed_groups(tree: Fields, state: ReadingState) -> Fields:
-    """Return the tree of a file with each mapping under `select` as a list of `<name>=<label>`."""
+    """Return the tree of a file with flat lists for the groups of `select`, and for corners."""
 
     def rewritten(tree: Tree, keys: tuple[str, ...]) -> Tree:
+        if len(keys) == 3 and keys[0] == 'subjects' and keys[2] in POLYGON_KEYS:
+            return flat_corners(tree, '.'.join(keys), state)
         if not isinstance(tree, Fields) or keys[:1] not in ((), ('subjects',)):
             return tree
         if len(keys) < 3:
@@ -78,7 +87,7 @@ def _group_items(group: YamlField, path: str, state: ReadingState) -> list[Text]
 
 
 def with_questions(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
-    """Return the draft without the three keys, and with the settings that follow from them."""
+    """Return the draft without these keys, and with the settings that follow from them."""
     subjects = {text(subject.name): subject for subject in draft.subjects}
     robots = tuple(_robot_with_questions(robot, subjects) for robot in draft.robots)
     observers = Counter(name for robot in robots for name in set(_detected_subjects(robot)))
@@ -86,6 +95,7 @@ def with_questions(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
     for name, subject in subjects.items():
         # Each instance, such as `intruder/front`, is decided by its own robots.
         counts = [count for x, count in observers.items() if serving(subjects, x) == name]
+        state.problems += polygon_problems(subject, _cameras_of(robots, subjects, name))
         resolved.append(_resolved(subject, max(counts, default=0), len(robots), state))
     return replace(
         draft,
@@ -120,7 +130,12 @@ def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
         if key == 'detections':
             return node.with_defaults({'detect': detect})
         if detect:
-            return node.with_defaults({'task': 'detection', 'detect': detect})
+            asked = {
+                f'{name}{camera if cameras[name] > 1 else ""}': subjects[serving(subjects, name)]
+                for name in answered[node.path]
+            }
+            polygons = polygon_parameters(asked)
+            return node.with_defaults({'task': 'detection', 'detect': detect, **polygons})
         select = _asked(subjects.get(serving(subjects, _word(node, 'subject'))), 'select')
         return node.with_defaults({'select': list(select)} if select else {})
 
@@ -134,6 +149,20 @@ def _subjects_to_detect(node: EntryDraft, unnamed: list[str], subjects: _Subject
         return []
     names = [own] if own else unnamed
     return [name for name in names if _asked(subjects.get(serving(subjects, name)), 'detect')]
+
+
+def _cameras_of(
+    robots: Sequence[RobotDraft], subjects: _Subjects, name: str
+) -> list[tuple[str, str]]:
+    """Return the section of each node that answers a subject, and the instance that it answers."""
+    return [
+        (key, answered)
+        for robot in robots
+        for key in _DETECTORS
+        for node in robot.nodes[key]
+        for answered in _subjects_of(node)
+        if serving(subjects, answered) == name
+    ]
 
 
 def _detected_subjects(robot: RobotDraft) -> Iterator[str]:
@@ -153,7 +182,7 @@ def _resolved(subject: EntryDraft, observers: int, robots: int, state: ReadingSt
         state.unread.add(f'{subject.path}.labels')
     defaults: dict[str, Value] = {}
     if _asked(subject, 'detect'):
-        defaults = _presence_policy(subject, observers, robots)
+        defaults = _presence_policy(subject, observers, robots) | zone_policy(subject)
     elif select := _asked(subject, 'select'):
         defaults = {'labels': list(selected_labels(select))}
     kept = {key: setting for key, setting in subject.settings.items() if key not in _KEYS}
@@ -210,7 +239,7 @@ def _subject_problems(
         return
     if fusion not in ('', ANY):
         yield problem('same_place', f'contradicts `fusion: {fusion}`; leave one of them out')
-    elif _word(subject, 'level') == 'agreed':
+    elif _word(subject, 'level') == 'agreed' and 'zone' not in subject.settings:
         yield problem('level', 'is "agreed", which may omit robots; it needs `same_place`')
 
 

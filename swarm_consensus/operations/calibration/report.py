@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.decide.values.types import Gossip
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.inference.labels import abridged
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import TeamAnswers
 from swarm_consensus.operations.calibration.examples import FITTING_SHARE, UNKNOWN, Examples
 from swarm_consensus.operations.calibration.guarantee import (

@@ -17,9 +17,9 @@ from scipy.optimize import minimize_scalar
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.fusion.rules import Floats, fuse
 from swarm_consensus.core.decide.values.types import Gossip
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN, fit_temperature
 from swarm_consensus.inference.likelihood import PROBABILITY_MIN
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.answers import (
     TeamAnswers,
     beliefs_of,

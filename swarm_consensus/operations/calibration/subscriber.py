@@ -19,12 +19,12 @@ from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
 from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.core.decide.fusion.rules import Floats
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.inference.subjects.presence import (
     ABSENT_AFTER_S,
     SIGHTING_SCORE,
     PresenceFilter,
 )
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.examples import Indices, Mask
 from swarm_consensus.simulation.in_process import BootSettings, InProcessSwarm
 from swarm_consensus.simulation.subscribers import Subscribers

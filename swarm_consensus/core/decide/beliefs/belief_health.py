@@ -270,7 +270,8 @@ class BeliefHealth:
         parts = [
             robot + (f' ({why})' if (why := self._no_evidence_reason(robot, policy)) else '')
             for robot in self._robots
-            if robot not in voters
+            # It is usual that a robot does not see a zone.
+            if robot not in voters and (not policy.zone or self._no_evidence_reason(robot, policy))
         ]
         return f'; none of {listed(parts)}' if parts else ''
 
@@ -340,6 +341,9 @@ class BeliefHealth:
             return silent
         if own is None:
             if updated_ns is not None or others is None or now_ns - others.since_ns < GRACE_NS:
+                return None
+            # A robot without a camera may still ask about a zone.
+            if policy is not None and policy.zone:
                 return None
             return _no_input_problem(name, has_numbers=has_numbers)
         if own.trouble is None or (own.trouble.kind == AGE and now_ns - own.begun_ns < AGED_NS):

@@ -55,7 +55,20 @@ def own_belief_problem(belief: BeliefSeen, policy: Policy | None) -> BeliefProbl
             'publishes them',
         )
     content_problem = _measurement_problem if policy.numbers else _likelihood_problem
-    return content_problem(belief, policy) or _age_problem(belief, policy)
+    problem = _zone_problem(belief, policy) or content_problem(belief, policy)
+    return problem or _age_problem(belief, policy)
+
+
+def _zone_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
+    is_same_zone = belief.labels_hash == policy.labels_hash and len(belief.cells) == policy.cells
+    if is_same_zone or not (policy.zone or belief.cells):
+        return None
+    return BeliefProblem(
+        'zone',
+        f"not the zone that '{policy.name}' has",
+        'evidence is refused; a subject with `zone` takes only `zone_view`, with the corners of '
+        'swarm.yaml',
+    )
 
 
 def _measurement_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Decision, RoundView, Status
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, seen_log_likelihood, zone_hash
 from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
 
 
@@ -44,12 +46,20 @@ class BeliefSeen(FeatureInput):
     :param log_likelihood: natural log-likelihood of each label. A measurement has its
         `numbers_hash` and `measurement_row` in these two fields (core/decide/values/estimates.py).
     :param age_ns: time since the sensor captured the data.
+    :param cells: as in `RobotEvidence`.
     """
 
     subject: str
     labels_hash: int
     log_likelihood: tuple[float, ...]
     age_ns: int
+    cells: bytes = b''
+
+
+def zone_belief(subject: str, zone: Sequence[float], cells: bytes, age_ns: int) -> BeliefSeen:
+    """Return the belief of a camera on the cells of a zone."""
+    labels_hash = zone_hash(PRESENCE_LABELS, zone)
+    return BeliefSeen(subject, labels_hash, seen_log_likelihood(cells), age_ns, cells)
 
 
 @value

@@ -3,7 +3,8 @@ Combines the beliefs of one robot's cameras on a subject into the belief of that
 
 The rule is that of `fusion: any` between robots: sightings add up, a miss never replaces one, and
 the first label needs an unexpired belief from each camera. A camera that shares its subject names
-it `<subject>@<camera>`; the setting `cameras` lists these names.
+it `<subject>@<camera>`; the setting `cameras` lists these names. A zone needs no particular camera,
+since each says which cells it sees.
 """
 
 from __future__ import annotations
@@ -12,8 +13,12 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+import numpy as np
+
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.fusion.zone_fusion import fuse_cells
+from swarm_consensus.core.decide.values.zones import decode_cells, encode_cells, seen_log_likelihood
 
 CAMERA_MARK = '@'
 # A camera has this long for its first belief, from the first input on its subject.
@@ -21,10 +26,11 @@ START_NS = 3 * SECOND
 
 
 class _View(NamedTuple):
-    """The log-odds of a sighting, and the time of their image."""
+    """The log-odds of a sighting, the time of their image, and the cells of a zone."""
 
     log_odds: float
     born_ns: int
+    cells: bytes = b''
 
 
 @dataclass(slots=True)
@@ -75,8 +81,10 @@ class SharedSubject:
         """Take a valid belief of a camera, and return that of the robot if it has one."""
         miss, sighting = belief.log_likelihood
         source = self._input_of(camera, now_ns)
-        source.view = _View(sighting - miss, now_ns - belief.age_ns)
+        source.view = _View(sighting - miss, now_ns - belief.age_ns, belief.cells)
         source.refusal = ''
+        if belief.cells:
+            return self._zone_belief(source, belief, age_max_ns, now_ns)
         view = self._robot_view(age_max_ns, now_ns)
         if view is None and self._has_sighting:
             # The sighting has ended, but a silent camera leaves the question open.
@@ -98,6 +106,19 @@ class SharedSubject:
         if self._first_input_ns is None:
             self._first_input_ns = now_ns
         return self._cameras.get(camera, self._unnamed)
+
+    def _zone_belief(
+        self, source: _Camera, belief: BeliefSeen, age_max_ns: int, now_ns: int
+    ) -> BeliefSeen:
+        # A sum is as old as its oldest part, so a dead camera must leave it early.
+        others = (x for x in (*self._cameras.values(), self._unnamed) if x is not source)
+        recent = (camera.view_within(age_max_ns // 2, now_ns) for camera in others)
+        views = [view for view in (source.view, *recent) if view and any(view.cells)]
+        if not views:
+            return belief
+        cells = encode_cells(fuse_cells(np.array([decode_cells(view.cells) for view in views])))
+        age_ns = now_ns - min(view.born_ns for view in views)
+        return BeliefSeen(self.name, belief.labels_hash, seen_log_likelihood(cells), age_ns, cells)
 
     def _robot_view(self, age_max_ns: int, now_ns: int) -> _View | None:
         needed = [camera.view_within(age_max_ns, now_ns) for camera in self._cameras.values()]

@@ -28,6 +28,7 @@ from swarm_consensus.core.decide.exchange.evidence_items import (
     BODIES,
     Evidence,
     ItemSigner,
+    ZoneEvidence,
     item_of,
 )
 from swarm_consensus.core.decide.exchange.evidence_receivers import EvidenceReceivers
@@ -64,6 +65,7 @@ from swarm_consensus.core.decide.protocol.relay import KNOWN, REFUSED, Relay
 from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
 from swarm_consensus.core.decide.values.rule_names import POOLS
 from swarm_consensus.core.decide.values.types import EvidenceResult, Gossip, RobotEvidence
+from swarm_consensus.core.decide.values.zones import seen_log_likelihood
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
@@ -279,8 +281,12 @@ class EvidenceExchange(Feature):
             self._coordinator.dropped['NOT_EXACT'] += 1
             return REFUSED
         bounds = None
+        cells = b''
         if isinstance(body, Evidence):
             log_likelihood = body.log_likelihood
+        elif isinstance(body, ZoneEvidence):
+            cells = body.cells
+            log_likelihood = seen_log_likelihood(cells)
         else:
             if policy is not None and policy.labels and policy.fusion in POOLS:
                 bounds = summary_bounds(body.summary, len(policy.labels))
@@ -295,6 +301,7 @@ class EvidenceExchange(Feature):
             log_likelihood=log_likelihood,
             weight=body.weight,
             age_us=body.age_us + item.travel_us,
+            cells=cells,
         )
         outcome = self._coordinator.add_evidence(evidence, self._now_ns, bounds)
         if outcome is EvidenceResult.ACCEPTED:

@@ -8,10 +8,14 @@ is signed.
 
 from __future__ import annotations
 
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.fusion.summary import BeliefSummary
 from swarm_consensus.core.decide.protocol.messages import RelayItem
 from swarm_consensus.core.decide.values.types import RobotEvidence
+from swarm_consensus.core.decide.values.zones import CELLS_MAX
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.radio.wire.codec import Codec
 
@@ -40,16 +44,29 @@ class SummaryEvidence:
     age_us: int
 
 
+@value
+class ZoneEvidence:
+    """Like `Evidence`, with the cells of a zone in place of the log-likelihoods."""
+
+    labels_hash: int
+    cells: Annotated[bytes, Bounds(length_max=CELLS_MAX)]
+    weight: float
+    age_us: int
+
+
+_Body = Evidence | SummaryEvidence | ZoneEvidence
 # Number 2 is the body `Hearing` of robust_fusion.py.
-BODIES: Codec[Evidence | SummaryEvidence] = Codec({1: Evidence, 3: SummaryEvidence})
+BODIES: Codec[_Body] = Codec({1: Evidence, 3: SummaryEvidence, 4: ZoneEvidence})
 
 
 def item_of(evidence: RobotEvidence, summary: BeliefSummary | None = None) -> RelayItem:
     """Convert evidence to a relay item, which carries only the summary if there is one."""
     labels_hash = evidence.labels_hash
     weight = evidence.weight
-    body: Evidence | SummaryEvidence
-    if summary is None:
+    body: _Body
+    if evidence.cells:
+        body = ZoneEvidence(labels_hash, evidence.cells, weight, evidence.age_us)
+    elif summary is None:
         body = Evidence(labels_hash, evidence.log_likelihood, weight, evidence.age_us)
     else:
         body = SummaryEvidence(labels_hash, summary, weight, evidence.age_us)

@@ -43,6 +43,7 @@ from swarm_consensus.core.decide.values.types import (
     Level,
     RobotEvidence,
 )
+from swarm_consensus.core.decide.values.zones import decode_cells
 from swarm_consensus.core.loop.interface.core import Core
 
 # The period of renewals grows with the swarm, from this minimum.
@@ -60,6 +61,8 @@ NOISE_DEVIATIONS_MIN = 3.0
 NOISE_DEVIATIONS_MAX = 5.0
 TOLERANCE_PART = 0.25
 DEVIATION_FACTOR = 1.5
+# The evidence on a zone matters if the log-odds of a cell have changed by this much.
+CELL_LOG_ODDS_STEP = 0.5
 
 
 @value
@@ -92,12 +95,14 @@ class _Stream:
     :ivar newest: the whole newest belief.
     :ivar withheld: number of beliefs since the last one that was sent.
     :ivar refinements: how often `newest` was sent again.
+    :ivar sees_zone: whether the last belief that was sent had a cell of a zone in view.
     """
 
     newest: HeldBelief
     withheld: int = 0
     refinements: int = 0
     renewal_ns: int = 0
+    sees_zone: bool = False
 
 
 class OwnBeliefs:
@@ -146,6 +151,7 @@ class OwnBeliefs:
             log_likelihood=belief.log_likelihood,
             weight=agreed_weight or self.weight,
             age_us=max(belief.age_ns, 0) // 1000,
+            cells=belief.cells,
         )
         if coordinator.is_final(belief.subject):
             result = EvidenceResult.DECIDED
@@ -269,7 +275,11 @@ class OwnBeliefs:
         stream.renewal_ns = now_ns + renewal_period_ns(len(self._config.robots), life_ns)
         self._renewals.cancel(subject)
         self._touched.add(subject)
-        self._send(OutgoingBelief(evidence, summary, is_routine))
+        saw_zone = stream.sees_zone
+        stream.sees_zone = any(evidence.cells)
+        # A robot says once that it has lost a zone from view, and then nothing about it.
+        if not policy.zone or saw_zone or stream.sees_zone:
+            self._send(OutgoingBelief(evidence, summary, is_routine))
 
 
 def renewal_period_ns(robots: int, life_ns: int | None) -> int:
@@ -294,6 +304,8 @@ def _matters(
         return True
     if policy.numbers:
         return _changes_numbers(new.evidence, sent.evidence, policy)
+    if policy.zone:
+        return _changes_cells(new.evidence, sent.evidence, policy)
     step = np.abs(np.exp(new.bounds.upper) - np.exp(sent.bounds.upper)).max()
     if step > PROBABILITY_STEP:
         return True
@@ -322,6 +334,17 @@ def _changes_numbers(new: RobotEvidence, sent: RobotEvidence, policy: Policy) ->
         if quantity.distance(number, before) > noise or factor > DEVIATION_FACTOR:
             return True
     return False
+
+
+def _changes_cells(new: RobotEvidence, sent: RobotEvidence, policy: Policy) -> bool:
+    """Return whether a cell has changed much, has left the view, or is no longer as sure."""
+    after, before = (each.weight * decode_cells(each.cells) for each in (new, sent))
+    is_sure, was_sure = (
+        1.0 >= policy.confidence * (1.0 + np.exp(-np.abs(each))) for each in (after, before)
+    )
+    has_left_view = (after == 0) & (before != 0)
+    is_far = np.abs(after - before) >= CELL_LOG_ODDS_STEP
+    return bool((is_far | has_left_view | (is_sure != was_sure)).any())
 
 
 def _changes_sighting(new: HeldBelief, sent: HeldBelief, policy: Policy, now_ns: int) -> bool:

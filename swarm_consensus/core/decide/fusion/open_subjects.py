@@ -452,6 +452,8 @@ class Subjects:
         if policy.fusion == ANY:
             # Neither a guest nor another publisher looks at the place of a silent detector.
             beliefs = opened.table.unexpired_beliefs(policy, now_ns)
+            if policy.zone and policy.quorum > 1:
+                robots = sum(any(belief.evidence.cells) for belief in beliefs.values())
             seeing = sum(robot in beliefs for robot in opened.observers)
             if seeing < min(policy.quorum, len(opened.observers)):
                 return False
@@ -477,6 +479,7 @@ class Subjects:
 def _is_valid(evidence: RobotEvidence, policy: Policy) -> bool:
     return (
         policy.is_valid_row(evidence.log_likelihood)
+        and len(evidence.cells) == policy.cells
         and 0.0 < evidence.weight <= WEIGHT_MAX
         and evidence.age_us >= 0
     )

@@ -30,9 +30,11 @@ from swarm_consensus.core.decide.fusion.rules import (
 )
 from swarm_consensus.core.decide.fusion.shortlist import Shortlist, shortlist_of
 from swarm_consensus.core.decide.fusion.summary import BeliefBounds, exact_bounds
+from swarm_consensus.core.decide.fusion.zone_fusion import fuse_zone
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.rule_names import ANY, POOLS
 from swarm_consensus.core.decide.values.types import Level, RobotEvidence
+from swarm_consensus.core.decide.values.zones import decode_cells, zone_grid
 
 # Decaying evidence is fused again after at most this fraction of its half-life.
 FADING_STEP = 1 / 256
@@ -54,7 +56,7 @@ class Fused:
     :param spread: disagreement between the robots, 0..1 (rules.py); -1 except at level fused.
     :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
     :param disagreement: the label of each robot, if `best` is only a guess (contradiction.py).
-        For numbers, why an interval exceeds the tolerance.
+        For numbers, why an interval exceeds the tolerance; for a zone, which part is unseen.
     :param numbers: the answer of a subject of numbers, which has no label (values/estimates.py).
     :param drifts: how each of these numbers changes.
     """
@@ -161,12 +163,18 @@ class BeliefTable:
             self._fuse(cached, policy, now_ns)
         if cached.leading is None:
             return None
+        voters = cached.beliefs
+        born_ns = cached.oldest_born_ns
+        if policy.zone:
+            # A robot that has turned away neither supports the answer nor makes it older.
+            voters = {robot: each for robot, each in voters.items() if any(each.evidence.cells)}
+            born_ns = min((each.born_ns for each in voters.values()), default=now_ns)
         return Fused(
             best=cached.leading.index,
             confidence=cached.leading.confidence,
-            robots=len(cached.beliefs),
-            voters=tuple(cached.beliefs),
-            oldest_ns=max(0, now_ns - cached.oldest_born_ns),
+            robots=len(voters),
+            voters=tuple(voters),
+            oldest_ns=max(0, now_ns - born_ns),
             spread=cached.spread,
             disagreement=cached.leading.disagreement,
             numbers=cached.leading.numbers,
@@ -237,6 +245,10 @@ class BeliefTable:
                 for robot, belief in cached.beliefs.items()
             }
             cached.leading = fuse_numbers(policy, evidence)
+        elif policy.zone:
+            cells = np.array([decode_cells(x.evidence.cells) for x in cached.beliefs.values()])
+            grid = zone_grid(policy.zone)
+            cached.leading = fuse_zone(grid, weights[:, None] * cells, policy.confidence)
         else:
             cached.leading = self._best_label(cached, weights, policy, now_ns)
         if self._has_numbers:

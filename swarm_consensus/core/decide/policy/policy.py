@@ -23,6 +23,7 @@ from swarm_consensus.core.decide.values.estimates import (
 )
 from swarm_consensus.core.decide.values.rule_names import ANY, NUMBER_RULES
 from swarm_consensus.core.decide.values.types import Gossip, Level
+from swarm_consensus.core.decide.values.zones import zone_grid
 
 # Size of the policy cache; larger than the number of concurrently open subjects.
 CACHE_SIZE_MAX = 2048
@@ -74,6 +75,7 @@ class Policy:
     correlation: float = 0.0
     numbers: tuple[Quantity, ...] = ()
     is_expiry_written: bool = False
+    zone: tuple[float, ...] = ()
 
     @property
     def takes_evidence(self) -> bool:
@@ -89,6 +91,11 @@ class Policy:
         if self.numbers:
             return not measurement_problem(self.numbers, row)
         return 0 < len(row) == len(self.labels) and all(map(math.isfinite, row))
+
+    @property
+    def cells(self) -> int:
+        """Return the number of cells of the subject's zone; 0 if it has none."""
+        return zone_grid(self.zone).cells if self.zone else 0
 
     def is_same_answer(self, choice: str, other: str) -> bool:
         """Return whether two choices are the same label, or numbers within the tolerance."""
@@ -194,6 +201,23 @@ def kind_problem(*, labels: Sequence[str], has_numbers: bool, fusion: str, gossi
         return f"gossip is '{gossip.value}', but `numbers` need `exact`; leave it out"
     if fusion == ANY and len(labels) != 2:
         return f"fusion is '{ANY}', which needs two labels, of which the second is the sighting"
+    return ''
+
+
+def zone_problem(zone: Sequence[float], *, level: Level, fusion: str, gossip: Gossip) -> str:
+    """Return why a zone is invalid, or does not suit its subject, or ''; it begins with a key."""
+    if not zone:
+        return ''
+    try:
+        zone_grid(tuple(zone))
+    except ValueError as error:
+        return f'zone {error}'
+    if fusion != ANY:
+        return f"fusion is '{fusion}', but a `zone` is fused cell by cell, and needs `{ANY}`"
+    if level is Level.AGREED:
+        return "level is 'agreed', which may omit the only robot that sees a `zone`"
+    if gossip is not Gossip.EXACT:
+        return f"gossip is '{gossip.value}', but a `zone` needs `exact`; leave it out"
     return ''
 
 

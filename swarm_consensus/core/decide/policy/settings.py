@@ -32,6 +32,10 @@ class SubjectSettings(SettingsGroup):
     further than this from the value, and is revised when the value has moved by this much."""
     angles: tuple[str, ...] = ()
     """Those of `numbers` that are angles in radians, and wrap round."""
+    zone: Annotated[tuple[float, ...], Option(unit='m')] = ()
+    """With `detect`: a polygon in the frame of the map, as `[[x, y], ...]`. Each robot gives
+    evidence only for the part that it sees. It changes the defaults of other keys, as
+    docs/zones.md lists. As a ROS parameter it is a flat list."""
     level: Annotated[Literal['fused', 'agreed', 'committed'], Option(tier='main')] = 'committed'
     """Consistency level: `fused` never waits for a majority, `agreed` needs no leader and tolerates
     robots that lie, `committed` goes into the replicated log."""
@@ -155,6 +159,9 @@ class QuestionSettings(SettingsGroup):
     same_place: Annotated[bool, Option(tier='main')] = False
     """With `detect`: the robots look at the same place, so `absent` needs evidence from only a
     majority of those with the detector. False: from all. A sighting always prevents `absent`."""
+    image_zone: Annotated[tuple[float, ...], Option(0.0, 1.0)] = ()
+    """Only in swarm.yaml, with `detect` and one fixed camera: a polygon in its image, as
+    `[[x, y], ...]` in fractions of the width and height. Only boxes that stand in it count."""
     select: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
     """Only in swarm.yaml, instead of `labels`: some labels of a classifier, or a mapping from each
     answer to its labels. All remaining labels are the answer `other`."""

@@ -60,6 +60,7 @@ class RobotEvidence:
     :param weight: exponent of this robot's evidence in the pool, > 0.
     :param age_us: age of the sensor data at send time. Using an age instead of a timestamp means
         that clocks need not be synchronized.
+    :param cells: the evidence on a zone (zones.py), of which `log_likelihood` is a summary.
     """
 
     robot: str
@@ -70,6 +71,7 @@ class RobotEvidence:
     log_likelihood: tuple[float, ...]
     weight: float
     age_us: int
+    cells: bytes = b''
 
 
 class EvidenceResult(Enum):

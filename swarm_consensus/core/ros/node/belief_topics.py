@@ -27,8 +27,12 @@ from swarm_consensus.core.ros.inference_status import update_from_message
 from swarm_consensus.core.ros.managed import Polled
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
-from swarm_consensus.core.ros.serialized import belief_from_serialized, measurement_from_serialized
-from swarm_consensus.msg import Belief, FlowControl, Measurement
+from swarm_consensus.core.ros.serialized import (
+    belief_from_serialized,
+    measurement_from_serialized,
+    zone_view_from_serialized,
+)
+from swarm_consensus.msg import Belief, FlowControl, Measurement, ZoneView
 
 # Beliefs are dropped when this many inputs are queued for the runtime.
 INPUTS_WAITING_MAX = 1_000
@@ -59,6 +63,8 @@ class BeliefTopics(NodePart):
         if any(policy.numbers for policy in context.config.policies):
             parse = partial(measurement_from_serialized, policies=Policies(context.config.policies))
             self._subscribe_to_evidence(Measurement, 'measurement', parse)
+        if any(policy.zone for policy in context.config.policies):
+            self._subscribe_to_evidence(ZoneView, 'zone_view', zone_view_from_serialized)
         self._subscribe(
             DiagnosticStatus,
             'inference_status',

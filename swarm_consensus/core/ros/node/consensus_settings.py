@@ -16,17 +16,19 @@ from swarm_consensus.core.decide.policy.policy import (
     expiry_problem,
     kind_problem,
     quorum_of,
+    zone_problem,
 )
 from swarm_consensus.core.decide.policy.settings import SUBJECT_PREFIX, SubjectSettings
 from swarm_consensus.core.decide.values.estimates import quantities_of
 from swarm_consensus.core.decide.values.rule_names import is_entry_point, rule_problem
 from swarm_consensus.core.decide.values.types import Gossip, Level
+from swarm_consensus.core.decide.values.zones import zone_hash
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Tuned
 from swarm_consensus.core.loop.values.profile import Profile
 from swarm_consensus.core.members.comparison.installed import INSTALLED
 from swarm_consensus.core.radio.keys.member_parameters import MemberSettings, RoleSettings
-from swarm_consensus.core.radio.wire.hashes import labels_hash, numbers_hash
+from swarm_consensus.core.radio.wire.hashes import numbers_hash
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.storage.folder import default_folder, robot_folder, simulation_folder
@@ -131,11 +133,13 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         labels=labels, has_numbers=bool(numbers), fusion=given.fusion, gossip=gossip
     ):
         raise ValueError(f'{place}.{problem}')
+    if problem := zone_problem(given.zone, level=level, fusion=given.fusion, gossip=gossip):
+        raise ValueError(f'{place}.{problem}')
     age_max_ns = evidence_age_limit_ns(given.evidence_age_max_ns, given.expires_after_ns, gossip)
     return Policy(
         name=name,
         labels=labels,
-        labels_hash=numbers_hash(given.numbers) if numbers else labels_hash(labels),
+        labels_hash=numbers_hash(given.numbers) if numbers else zone_hash(labels, given.zone),
         level=level,
         quorum=quorum,
         confidence=given.confidence,
@@ -153,6 +157,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         keep_ns=given.keep_ns,
         correlation=given.correlation,
         numbers=numbers,
+        zone=given.zone,
     )
 
 

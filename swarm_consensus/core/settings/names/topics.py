@@ -51,6 +51,16 @@ _CORE = (
         ),
     ),
     topic(
+        'zone_view',
+        'ZoneView',
+        "What this robot's cameras see of each zone, from inference_node to consensus_node.",
+        IN,
+        rank=1,
+        stations=newest(
+            READ_DECISIONS, publish=(_BELIEVE,), depth=100, coalescing_key=lambda view: view.subject
+        ),
+    ),
+    topic(
         'decision',
         'Decision',
         'Decisions of the swarm, as this robot learns of them.',

@@ -17,6 +17,7 @@ from rclpy.time import Time
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import TOPIC_SILENT
 from swarm_consensus.core.radio.wire.hashes import labels_hash
@@ -28,7 +29,6 @@ from swarm_consensus.inference.node.tuned_keys import TunedKeys
 from swarm_consensus.inference.node.without_model.topic_node import SubjectStatus, TopicNode
 from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS
 from swarm_consensus.inference.subjects.foreign_detections import foreign_detections
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.msg import Belief
 
 _LABELS_HASH = labels_hash(PRESENCE_LABELS)

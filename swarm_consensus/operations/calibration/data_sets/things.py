@@ -6,9 +6,9 @@ from collections.abc import Collection
 import os
 from pathlib import Path
 
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.inference.labels import abridged
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.data_sets import coco, voc, yolo
 from swarm_consensus.operations.calibration.data_sets.annotations import (
     Annotations,

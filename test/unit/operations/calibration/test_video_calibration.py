@@ -15,8 +15,8 @@ from swarm_consensus.cli._feed.video import VideoWriter
 from swarm_consensus.cli._support.recorded_beliefs import DETECTIONS_TYPE
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.inference.subjects.questions import PRESENCE_LABELS
 from swarm_consensus.operations.calibration.label_names import LabelMatcher
 from swarm_consensus.operations.calibration.presence import VISITS_TO_SHORTEN, fit_to_video
 from swarm_consensus.operations.calibration.subscriber import (
