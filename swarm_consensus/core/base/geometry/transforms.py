@@ -257,3 +257,26 @@ def _nearest(frame: str, known: frozenset[str]) -> str:
 
 def _bad(text: str) -> PerceptionError:
     return PerceptionError('bad_transforms', text)
+
+
+class StampAge:
+    """The age of the newest stamp of a source. A stamp from a clock that runs ahead also ages."""
+
+    def __init__(self) -> None:
+        self._stamp_ns = 0
+        self._first_seen_ns = 0
+
+    def age_ns(self, now_ns: int, stamp_ns: int) -> int:
+        """Return the age, given the newest stamp."""
+        if stamp_ns != self._stamp_ns:
+            self._stamp_ns = stamp_ns
+            self._first_seen_ns = now_ns
+        return max(now_ns - min(stamp_ns, self._first_seen_ns), 0)
+
+
+def base_frames(robot: str, base_frame: str) -> tuple[str, ...]:
+    """Return the frames that may be the robot's base, the preferred one first."""
+    if base_frame:
+        return (base_frame.lstrip('/'),)
+    prefixed = (f'{robot}/{name}' for name in BASE_FRAMES)
+    return (*prefixed, *BASE_FRAMES)

@@ -13,9 +13,10 @@ from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.geometry.rigid import Transform, matrix_yaw
 from swarm_consensus.core.base.geometry.transforms import (
-    BASE_FRAMES,
     NoTransformError,
+    StampAge,
     TransformBuffer,
+    base_frames,
 )
 from swarm_consensus.core.base.geometry.types import Pose, Vector
 from swarm_consensus.core.base.problems import PerceptionError, Problems
@@ -28,20 +29,6 @@ from swarm_consensus.features.fleet.driving.protocol.motion import RobotLocation
 POSITION_MAX_M = 1e9
 # At a dock, the odometry continues an older pose than this, before the gate finds it stale.
 LAG_NS = 3 * SECOND // 10
-
-
-class _StampAge:
-    """The age of the newest stamp of a source. A stamp from a clock that runs ahead also ages."""
-
-    def __init__(self) -> None:
-        self._stamp_ns = 0
-        self._first_seen_ns = 0
-
-    def age_ns(self, now_ns: int, stamp_ns: int) -> int:
-        if stamp_ns != self._stamp_ns:
-            self._stamp_ns = stamp_ns
-            self._first_seen_ns = now_ns
-        return max(now_ns - min(stamp_ns, self._first_seen_ns), 0)
 
 
 class RobotLocator:
@@ -68,10 +55,10 @@ class RobotLocator:
         self._node = node
         self._map = values['map_frame'].lstrip('/')
         robot = values['robot'] or node.get_namespace().rpartition('/')[2]
-        self._bases = _base_frames(robot, values['base_frame'])
+        self._bases = base_frames(robot, values['base_frame'])
         self._timeout_ns = round(values['localization_timeout'] * SECOND)
-        self._pose_age = _StampAge()
-        self._odometry_age = _StampAge()
+        self._pose_age = StampAge()
+        self._odometry_age = StampAge()
         self._problems = Problems()
         self._buffer = TransformBuffer()
         self._subscriptions: list[Any] = []
@@ -195,14 +182,6 @@ class RobotLocator:
         """Destroy the subscriptions."""
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
-
-
-def _base_frames(robot: str, base_frame: str) -> tuple[str, ...]:
-    """Return the frames that may be the robot's base, the preferred one first."""
-    if base_frame:
-        return (base_frame.lstrip('/'),)
-    prefixed = (f'{robot}/{name}' for name in BASE_FRAMES)
-    return (*prefixed, *BASE_FRAMES)
 
 
 def _forward(q: Quaternion) -> Vector:
