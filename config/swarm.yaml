@@ -937,7 +937,7 @@ inference:
   # Height of the ground in that frame; negative if the frame is above the floor. Between -100 and
   # 100 m.
   #places_ground: 0.0
-  # Heights of the objects, for `places: size`: `<label>=<m>`, as in `person=1.7`.
+  # Heights of the objects, for `places: size` and for zones: `<label>=<m>`, as in `person=1.7`.
   #places_heights: []
   # Labels of round objects, which touch the ground below their centre, for `places: ground`.
   #places_round: []
@@ -1223,7 +1223,8 @@ route_driver:
 # The gate that holds each robot while a stop is active.
 velocity_gate:
   # Run `velocity_gate` between the controller and the base. It is true by default for a robot with
-  # `worker: nav2`, right of way, or an activity that drives with Nav2.
+  # `worker: nav2`, right of way, or an activity that drives with Nav2, and for all robots if a rule
+  # has a `speed`.
   #enabled: false
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true
@@ -1238,12 +1239,17 @@ velocity_gate:
   #linear_at_rest: 0.01
   # Turn rate below which a robot is at rest. Between 0 and 1 rad/s.
   #angular_at_rest: 0.02
-  # With right of way: the deceleration that the base achieves at least, also when loaded. Between
-  # 0.05 and 20 m/s^2.
+  # With right of way or rules: the deceleration that the base achieves at least, also when loaded.
+  # Between 0.05 and 20 m/s^2.
   #deceleration: 1.0
-  # With right of way: the delay of the localization, plus that of the base, plus 0.05 s. Between
-  # 0.05 and 2 s.
+  # With right of way or rules: the delay of the localization, plus that of the base, plus 0.05 s.
+  # Between 0.05 and 2 s.
   #latency: 0.2
+  # With rules: the frame of the zones. In swarm.yaml, the default is that of the `worker`.
+  #map_frame: map
+  # With rules: the frame of the robot. Empty: that of the `worker`, or else `base_footprint` or
+  # `base_link`, with the prefix `<robot>/` if that frame exists.
+  #base_frame: ""
 
 # The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).
 simulation:
@@ -1423,6 +1429,27 @@ subjects:
     # Level `agreed`: how many robots must make the same proposal. 0: one more than the number of
     # tolerated liars. Between 0 and 256 robots.
     #support: 0
+
+# Slow or hold the robots unless a subject has a given answer.
+rules:
+  #sign:
+    # The answer that lifts the rule. Any other answer, and none, puts it in force. Required.
+    #unless: ""
+    # Speed limit while the rule is in force. 0 holds the robot. A rule needs this or `topic`.
+    # Between 0 and 100 m/s.
+    #speed: 0.0
+    # Speed limit while the subject has no answer. If omitted, it is `speed`. Between 0 and 100 m/s.
+    #unanswered: 0.0
+    # The limit applies while the robot's centre is this near the subject's `zone`. If omitted, it
+    # applies everywhere. Between 0 and 1000 m.
+    #within: 0.0
+    # Each robot publishes a `std_msgs/Bool` on this topic: true while the rule is in force.
+    #topic: ""
+
+# The node that publishes the `topic` of each rule. It runs only if a rule has one.
+rule_topics:
+  # Configure and activate at start, without a lifecycle manager.
+  #autostart: true
 
 # Streams of the event log, which each robot keeps on its disk.
 streams:

@@ -56,7 +56,9 @@ CORE_LIBRARIES = frozenset(
 PROTOCOL = re.compile(r'core\.log\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
-    r'core\.base\b(?!\.(graph|geometry))|core\.base\.geometry\.(segments|types|uncertainty)\b'
+    r'core\.base\b(?!\.(graph|geometry))'
+    r'|core\.base\.geometry\.(polygons|rigid|segments|types|uncertainty)\b'
+    r'|core\.decide\.answers\.(held|present)_answers\b'
     r'|core\.decide\.(values|policy|fusion)\b|core\.log\.state\.(replicated_type|storage_format)\b'
     r'|core\.(loop\.values\.feature_values|settings\.size_limits)\b|features\.[\w.]+\.settings'
     r'|features\.fleet\.site\.(blockages|locations|site)\b'

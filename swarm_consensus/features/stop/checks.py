@@ -18,6 +18,14 @@ from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
+from swarm_consensus.features.stop.rule_checks import (
+    RULES,
+    TOPICS_NODE,
+    gate_parameters,
+    limits_speed,
+    rule_summary,
+    rules_can_act,
+)
 from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_PARAMETERS
 
 # The type of a mission's action with which Nav2 moves the robot.
@@ -31,13 +39,14 @@ GATE = RobotSection(
     switch=(GATE_ENABLED.name, True),
     attribute='gate',
     rank=40,
-    owned={'right_of_way': 'site.right_of_way'},
+    owned={'right_of_way': 'site.right_of_way', 'rules': RULES.key},
+    defaults=gate_parameters,
     derived=lambda swarm: {'right_of_way': True} if swarm.site.get('right_of_way') else {},
 )
 
 
 def _with_default_gates(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
-    """Enable the gate of each robot that the package drives, unless the file disables it."""
+    """Enable the gate of each robot that the package drives or limits, unless it is disabled."""
 
     def completed(robot: RobotDraft) -> RobotDraft:
         if not _is_driven(draft, robot):
@@ -55,7 +64,8 @@ def _is_driven(draft: SwarmDraft, robot: RobotDraft) -> bool:
         return False
     has_worker = _value(robot.sections['worker'], 'type') == 'nav2'
     calls_nav2 = _NAV2_ACTION.search(str(_value(robot.consensus, 'activities')))
-    return bool(has_worker or calls_nav2 or _value(draft.sections['site'], 'right_of_way'))
+    has_right_of_way = _value(draft.sections['site'], 'right_of_way')
+    return bool(has_worker or calls_nav2 or has_right_of_way or limits_speed(draft))
 
 
 def _value(settings: Settings, key: str) -> Value | None:
@@ -101,6 +111,7 @@ def _driving_fixes(draft: SwarmDraft, robot: RobotDraft) -> Iterator[str]:
 
 
 def _summary(swarm: Swarm) -> Iterator[str]:
+    yield from rule_summary(swarm)
     mobile = [robot for robot in swarm.robots if not robot.consensus.get('stationary')]
     ungated = ', '.join(robot.name for robot in mobile if robot.gate is None)
     if ungated and swarm.site.get('right_of_way'):
@@ -116,10 +127,14 @@ _TABLE = ParameterTable(
     '`enabled` is a key of `swarm.yaml` alone.',
     rank=80,
 )
+_RULE_TABLES = (
+    ParameterTable('Rules (section `rules`)', RULES, 'See [acting.md](acting.md).', rank=81),
+    ParameterTable('`rule_topics` (section `rule_topics`)', TOPICS_NODE, rank=82),
+)
 SCHEMA = YamlSchema(
-    sections=(GATE,),
-    tables=(_TABLE,),
+    sections=(GATE, RULES, TOPICS_NODE),
+    tables=(_TABLE, *_RULE_TABLES),
     complete=_with_default_gates,
-    checks=(_a_gate_is_enabled, _stationary_members_cannot_drive),
+    checks=(_a_gate_is_enabled, _stationary_members_cannot_drive, rules_can_act),
     summary=_summary,
 )

@@ -25,6 +25,7 @@ from swarm_consensus.core.manifest import (
 from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 VELOCITY_GATE = 'velocity_gate'
+RULE_TOPICS = 'rule_topics'
 
 _RELEASE = Right('release_stop', Use.CHANGE, 'Release a stop.')
 _ALONE = Right('release_alone', Use.CHANGE, 'Release one robot that hears no majority.')
@@ -80,7 +81,16 @@ MANIFEST = Manifest(
                 'hold_motion',
                 'held_path',
                 'route_pose',
+                'answers',
+                'tf',
+                'tf_static',
             ),
+        ),
+        Executable(
+            RULE_TOPICS,
+            'node.rule_topics',
+            validator='settings:validate_rule_topics',
+            subscribes=('answers',),
         ),
     ),
     names=(

@@ -9,6 +9,7 @@ from random import Random
 
 from swarm_consensus.core.base.geometry.types import Point, Pose
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.answers.present_answers import AnswersRepeated
 from swarm_consensus.core.health.finding import Finding, merge_findings
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.features.fleet.routes.listing import RouteListResponse
@@ -206,6 +207,8 @@ class KinematicFleet:
             robot.direct(output.directive)
         elif isinstance(output, HeldPath) and robot.routes:
             robot.routes.held = output
+        elif isinstance(output, AnswersRepeated) and robot.rule_gate:
+            robot.rule_gate.rules.answers.on_repeat(output, now_ns)
         elif isinstance(output, ObstacleQuery) and robot.routes:
             robot.routes.look_for(output)
         elif isinstance(output, RangeResponse | ExplainResponse | RouteListResponse):

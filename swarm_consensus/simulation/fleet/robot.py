@@ -29,7 +29,7 @@ from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettin
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.dock import DockServer
-from swarm_consensus.simulation.fleet.gate import FloorGate
+from swarm_consensus.simulation.fleet.gate import FloorGate, RuleGate
 from swarm_consensus.simulation.fleet.nav2_clients import ModelActionClient, ModelControllerClient
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
 from swarm_consensus.simulation.fleet.orders import RuntimeOrders
@@ -55,7 +55,7 @@ class FleetRobot:
     :param put: passes a request to the robot's runtime.
     :param stop_ns: the runtime's `tasks_stop_time`.
     :param controller: Nav2's controller.
-    :param gate: with right of way, these settings limit the robot to the floor that it holds.
+    :param gate: these settings limit the robot by their rules, and to the floor that it holds.
     :param dock: the docking server; None if the robot charges where it stands.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
     """
@@ -88,6 +88,7 @@ class FleetRobot:
             newest_pose=lambda: body.localization.newest_pose(body.at),
         )
         self.gate = FloorGate(body, gate) if gate is not None and site.right_of_way else None
+        self.rule_gate = RuleGate(gate, put) if gate is not None and gate.rules else None
         self.routes: RouteDriver | None = None
         self._client: ModelActionClient | ModelControllerClient
         if site.right_of_way:
@@ -178,7 +179,7 @@ class FleetRobot:
         if now_ns - self._stepped_ns < IDLE_STEP_NS and self._is_idle():
             return
         self._stepped_ns = now_ns
-        command = self._command(now_ns)
+        command = self._limit_by_rules(self._command(now_ns), now_ns)
         if self.gate and self.routes:
             command = self.gate.limit(command, self.routes, now_ns)
         self.body.move(command, STEP_NS / SECOND)
@@ -222,6 +223,16 @@ class FleetRobot:
         if self.routes is None:
             velocity = self.body.kept_off_robots(velocity)
         return self.body.monitored(velocity)
+
+    def _limit_by_rules(self, command: Velocity, now_ns: int) -> Velocity:
+        """Return the part of a command that the rules pass, and report a hold like `stop_state`."""
+        if self.rule_gate is None:
+            return command
+        passed = self.rule_gate.limit(command, self.body.estimate, now_ns)
+        self.worker.hold(now_ns, self.rule_gate.hold or None)
+        if self.routes:
+            self.routes.stopped = bool(self.rule_gate.hold)
+        return passed
 
     def _wall_s(self) -> float:
         return START_S + self._reported_ns / SECOND

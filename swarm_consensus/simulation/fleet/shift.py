@@ -26,6 +26,7 @@ from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.fleet.tasks.protocol.state import with_tasks
 from swarm_consensus.features.fleet.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.stop.rule_checks import gate_parameters
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.simulation.fleet.advice import RunFigures
 from swarm_consensus.simulation.fleet.body import KinematicBody
@@ -63,7 +64,7 @@ def fleet_of(
         raise ValueError(f'the site has parking spots for {count}; {MORE_PARKING}')
     workers = {each.name: NavWorkerSettings.from_values(each.worker or {}) for each in file.robots}
     gates = {
-        each.name: VelocityGateSettings.from_values(each.gate)
+        each.name: VelocityGateSettings.from_values({**gate_parameters(file, each), **each.gate})
         for each in file.robots
         if each.gate is not None
     }

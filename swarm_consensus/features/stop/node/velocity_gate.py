@@ -5,7 +5,7 @@ It holds the robot from startup until consensus_node reports that no stop is act
 that node is silent. It also holds on an invalid velocity, a second publisher that bypasses the
 gate, a message type it cannot match, or on request (`hold_motion`), and reports these holds on
 `gate_hold`. It sends a zero if the controller falls silent in motion. With right of way, it also
-keeps the robot on the floor that it holds.
+keeps the robot on the floor that it holds. It slows or holds the robot as the `rules` say.
 """
 
 from __future__ import annotations
@@ -31,6 +31,7 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.features.stop.node.floor_guard import FloorGuard
+from swarm_consensus.features.stop.node.rule_guard import RuleGuard
 from swarm_consensus.features.stop.node.velocity_topics import VelocityTopics, twist_of
 from swarm_consensus.features.stop.protocol.floor_limit import FloorLimit
 from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
@@ -65,6 +66,7 @@ class VelocityGateNode(ManagedNode):
         self.autostart = bool(values['autostart'])
         self._entities: list[Callable[[], object]] = []
         self._floor: FloorGuard | None = None
+        self._rules: RuleGuard | None = None
         self._active = False
         self._ticks = 0
         self._order_reason = ''
@@ -110,6 +112,9 @@ class VelocityGateNode(ManagedNode):
             )
             self._subscribe(HeldPath, 'held_path', self._floor.on_path, reliable)
             self._subscribe(RoutePose, 'route_pose', self._floor.on_pose, newest)
+        if values['rules']:
+            self._rules = RuleGuard(self, values)
+            self._entities.append(self._rules.destroy)
         # Use the steady clock: the robot must stop even while simulated time is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
         timer = self.create_timer(PERIOD_S, self._on_timer, clock=clock)
@@ -156,12 +161,15 @@ class VelocityGateNode(ManagedNode):
             self._entities.pop()()
         self._gate = None
         self._floor = None
+        self._rules = None
 
     # -- input -------------------------------------------------------------------------------------
 
     def _on_velocity(self, message: Twist | TwistStamped) -> None:
         assert self._gate is not None
         self._gate.command(*_speeds(twist_of(message)), _now_ms())
+        if self._rules:
+            self._rules.limit(twist_of(message))
         if self._closed_reason():
             self._halt_if_closed()
         elif self._active:
@@ -200,7 +208,8 @@ class VelocityGateNode(ManagedNode):
         """Return the fault for which the gate closed itself, or '' if there is none."""
         assert self._gate is not None
         fault = self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
-        return fault or (self._floor.fault() if self._floor else '')
+        fault = fault or (self._floor.fault() if self._floor else '')
+        return fault or (self._rules.fault() if self._rules else '')
 
     def _closed_reason(self) -> str:
         """Return why the gate is closed, or '' if it is open."""
@@ -221,6 +230,8 @@ class VelocityGateNode(ManagedNode):
                 self.get_logger().info('the robot may move')
 
     def _halt_base(self) -> None:
+        if self._rules:
+            self._rules.on_halt()
         if self._floor:
             self._floor.limit(Twist())
         if self._active:
@@ -234,6 +245,7 @@ class VelocityGateNode(ManagedNode):
             self._check_side_inputs()
         if self._gate is not None and self._gate.input_ended(_now_ms()):
             self._halt_base()
+        self._recheck_rules()
         if (
             self._floor
             and not self._closed_reason()
@@ -245,6 +257,15 @@ class VelocityGateNode(ManagedNode):
             self._bypass = self._velocities.describe_bypass()
             self._publish_state()
         self._halt_if_closed()
+
+    def _recheck_rules(self) -> None:
+        if self._rules is None:
+            return
+        self._rules.locate()
+        if not self._closed_reason() and (slower := self._rules.recheck()) is not None:
+            if self._floor:
+                self._floor.limit(slower)
+            self._velocities.send(slower)
 
     def _publish_state(self) -> None:
         if self._active and self._gate is not None:

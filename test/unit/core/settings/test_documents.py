@@ -62,6 +62,9 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
         measurement = re.sub(rf'  {name}: .*', f'  {name}: {setting}', measurement, count=1)
     text = f'{others}\nmeasurements:\n{measurement}'
     text = text.replace('\nsubjects:\n', '\nsubjects:\n  level: {numbers: [x], tolerance: 1}\n')
+    # The keys of a rule depend on its subject, and turn on other nodes.
+    text, sections = re.subn(r'^rules:\n( .*\n)+', '', text, flags=re.MULTILINE)
+    assert sections == 1
     # Members and roles are valid only with keys.
     text, sections = re.subn(r'^(members|roles):\n( .*\n)+', '', text, flags=re.MULTILINE)
     assert sections == 2
