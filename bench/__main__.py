@@ -30,6 +30,7 @@ MODULES = {
     'live_decision': 'bench.live_decision',
     'subscriber': 'bench.subscriber',
     'presence': 'bench.presence',
+    'zones': 'bench.zones',
     'robot_cost': 'bench.robot_cost',
     'raft_dds': 'bench.raft_dds',
     'raft_disk': 'bench.raft_disk',

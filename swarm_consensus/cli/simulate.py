@@ -28,8 +28,10 @@ from swarm_consensus.simulation.soak import (
     disks_outcome_of,
     outcome_of,
     soak,
+    zones_outcome_of,
 )
 from swarm_consensus.simulation.storm import run_seed
+from swarm_consensus.simulation.zones import run as zones_run
 
 GROUP = 'develop'
 MANUAL = 'development.md#simulation'
@@ -68,6 +70,7 @@ _CAMERAS = _Kind(
     cameras_report.failure_heading,
 )
 _DISKS = _Kind(disks_run.run_seed, disks_outcome_of, disks_report.description, disks_report.command)
+_ZONES = _Kind(zones_run.run_seed, zones_outcome_of, disks_report.description, zones_run.command)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -85,6 +88,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         '--disks', action='store_true', help='test emptied disks, and robots that never start'
+    )
+    parser.add_argument(
+        '--zones', action='store_true', help='test zones, with moving robots and poor poses'
     )
     parser.add_argument(
         '--wifi', action='store_true', help='use a radio with loss bursts, long delays and roaming'
@@ -119,6 +125,11 @@ def run(arguments: argparse.Namespace) -> int:
             print('--disks cannot be combined with --agreed, --cameras or --wifi', file=sys.stderr)
             return 2
         kind = _DISKS
+    if arguments.zones:
+        if kind is not _STORM or arguments.wifi:
+            print('--zones cannot be combined with another kind of simulation', file=sys.stderr)
+            return 2
+        kind = _ZONES
     if arguments.wifi:
         kind = kind.having(wifi=True)
     if arguments.seed is None:

@@ -123,6 +123,12 @@ class ImagePreprocessor:
         return self._plan.placement
 
     @property
+    def image_size(self) -> tuple[int, int]:
+        """Return the width and height of the last image, in pixels of the camera's full image."""
+        assert self._plan is not None, 'no image was written'
+        return self._plan.geometry.width, self._plan.geometry.height
+
+    @property
     def span(self) -> tuple[float, float]:
         """Return the lowest and the highest value that an 8-bit image gives."""
         scale = self.spec.scale or self._automatic_scale(np.dtype(np.uint8))

@@ -236,7 +236,8 @@ class PlaceSettings(SettingsGroup):
     places_ground: Annotated[float, Option(-100.0, 100.0, 'm')] = 0.0
     """Height of the ground in that frame; negative if the frame is above the floor."""
     places_heights: tuple[str, ...] = ()
-    """Heights of the objects, for `places: size`: `<label>=<m>`, as in `person=1.7`."""
+    """Heights of the objects, for `places: size` and for zones: `<label>=<m>`, as in
+    `person=1.7`."""
     places_round: tuple[str, ...] = ()
     """Labels of round objects, which touch the ground below their centre, for `places: ground`."""
     places_depth_deviation: Annotated[float, Option(0.0, 1.0, 'm')] = 0.0025

@@ -216,6 +216,8 @@ class Spec:
     centre_crop: CentreCrop = CentreCrop()
     auto: tuple[str, ...] = ()
     detect: tuple[str, ...] = ()
+    zones: tuple[str, ...] = ()
+    image_zones: tuple[str, ...] = ()
     select: tuple[str, ...] = ()
     numbers: tuple[str, ...] = ()
     deviation: tuple[float, ...] = ()
@@ -390,7 +392,7 @@ def spec_from(values: Mapping[str, Any]) -> Spec:
 # The fields that only one task uses.
 _TASK_FIELDS = {
     ModelTask.CLASSIFICATION: ('classifiers', ('select',)),
-    ModelTask.DETECTION: ('detectors', ('classes', 'activation', 'detect')),
+    ModelTask.DETECTION: ('detectors', ('classes', 'activation', 'detect', 'zones', 'image_zones')),
     ModelTask.REGRESSION: ('regressions', ('numbers', 'deviation', 'deviation_output')),
 }
 _ENUMS: dict[str, type[Enum]] = {

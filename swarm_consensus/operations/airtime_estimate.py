@@ -23,6 +23,7 @@ from swarm_consensus.core.decide.exchange.support_reports import CROWDED_STRETCH
 from swarm_consensus.core.decide.fusion.summary import WHOLE_LABELS_MAX
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.settings import SUBJECT_PREFIX, SubjectSettings, serving
+from swarm_consensus.core.decide.values.rule_names import is_entry_point
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.log.raft.learners import QUIET_ROUNDS, answer_stretch
 from swarm_consensus.core.members.overlay import (
@@ -44,6 +45,8 @@ HEARTBEATS_SHARE_MAX = 0.6
 SMALL_MESSAGE_BYTES = 60
 ITEM_BYTES = 60
 NUMBER_BYTES = 9
+# The file does not show how many zones a robot sees at a time.
+ZONES_IN_VIEW = 2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,9 +110,13 @@ def estimate_airtime(swarm: Swarm) -> AirtimeEstimate:
     for robot in swarm.robots:
         nodes = (*robot.inference, *robot.detections, *robot.judges, *robot.measurements)
         fed = {name for node in nodes for name in answered_subjects(node.parameters)}
-        for subject in filter(None, {serving(policies, name) for name in fed}):
+        subjects = {serving(policies, name) for name in fed} - {''}
+        zones = sum(bool(policies[subject].zone) for subject in subjects)
+        for subject in sorted(subjects):
             if policies[subject].is_revisable:
                 cost_ns = _belief_airtime_ns(config, policies[subject], signature_bytes)
+                if policies[subject].zone:
+                    cost_ns = cost_ns * min(zones, ZONES_IN_VIEW) // zones
                 rounds_ns[subject] = rounds_ns.get(subject, 0) + cost_ns
     shares = {
         subject: cost_ns / _period_ns(config, policies[subject])
@@ -133,7 +140,8 @@ def estimate_airtime(swarm: Swarm) -> AirtimeEstimate:
 def _policy(name: str, values: Mapping[str, Any]) -> Policy:
     given = SubjectSettings.from_values(values, f'{SUBJECT_PREFIX}{name}.')
     # A rule of the user's may be installed only on the robots, and does not affect the traffic.
-    return policy_from(name, replace(given, fusion=SubjectSettings().fusion), len(values['robots']))
+    fusion = SubjectSettings().fusion if is_entry_point(given.fusion) else given.fusion
+    return policy_from(name, replace(given, fusion=fusion), len(values['robots']))
 
 
 def _is_crowded(config: ConsensusSettings) -> bool:
@@ -165,7 +173,7 @@ def _belief_airtime_ns(config: ConsensusSettings, policy: Policy, signature_byte
     robots = len(config.robots)
     # A summary is about as large as the largest belief that is sent whole.
     numbers = 2 * len(policy.numbers) or min(len(policy.labels), WHOLE_LABELS_MAX)
-    size_bytes = ITEM_BYTES + numbers * NUMBER_BYTES + signature_bytes
+    size_bytes = ITEM_BYTES + (policy.cells or numbers * NUMBER_BYTES) + signature_bytes
     if policy.gossip is not Gossip.EXACT:
         return airtime_ns(size_bytes, robots - 1)
     is_for_voters = policy.level is Level.COMMITTED and robots > SMALL_SWARM

@@ -16,6 +16,7 @@ from swarm_consensus.simulation.cameras.run import CameraRun
 from swarm_consensus.simulation.lost_disks.run import DiskRun
 from swarm_consensus.simulation.plan import draw
 from swarm_consensus.simulation.storm import Storm
+from swarm_consensus.simulation.zones.run import ZoneRun
 
 # Seeds per worker task, to amortize the dispatch overhead.
 CHUNK = 8
@@ -74,7 +75,12 @@ def disks_outcome_of(seed: int) -> SeedOutcome:
     return _outcome_of_run(seed, DiskRun)
 
 
-def _outcome_of_run(seed: int, kind: Callable[[int], CameraRun | DiskRun]) -> SeedOutcome:
+def zones_outcome_of(seed: int) -> SeedOutcome:
+    """Run a seed with zones."""
+    return _outcome_of_run(seed, ZoneRun)
+
+
+def _outcome_of_run(seed: int, kind: Callable[[int], CameraRun | DiskRun | ZoneRun]) -> SeedOutcome:
     try:
         report = kind(seed).run()
     except Exception as error:  # noqa: BLE001 - any exception is a failure of the seed

@@ -149,6 +149,14 @@ def find_encoding(
     return encodings[next(i for i, d in enumerate(distances) if d <= min(distances) + 1.0)]
 
 
+def box_feet(corners: Floats, turns: int) -> Floats:
+    """Return the middle of each box's lower side, if clockwise quarter turns make it upright."""
+    left, top, right, bottom = corners.T
+    across = (left + right) / 2
+    down = (top + bottom) / 2
+    return np.column_stack([(across, bottom), (right, down), (across, top), (left, down)][turns])
+
+
 def suppress(
     corners: Floats, scores: NDArray[Any], classes: Indices, overlap_max: float, count_max: int
 ) -> Indices:

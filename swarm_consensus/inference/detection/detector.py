@@ -11,8 +11,15 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.geometry.polygons import depth_inside
 from swarm_consensus.core.base.values import value
-from swarm_consensus.inference.detection.boxes import Floats, Indices, corners_of, suppress
+from swarm_consensus.inference.detection.boxes import (
+    Floats,
+    Indices,
+    box_feet,
+    corners_of,
+    suppress,
+)
 from swarm_consensus.inference.detection.class_count import check_class_count
 from swarm_consensus.inference.detection.heads import FinalBoxesHead, ListedBoxesHead
 from swarm_consensus.inference.detection.layout import AnswerLayout, ModelFacts, Output
@@ -38,6 +45,7 @@ from swarm_consensus.inference.session import MASK_INPUT, SIZE_INPUT, ModelInfo,
 from swarm_consensus.inference.shapes import Axis, check_input_size, input_shape, picture_size
 from swarm_consensus.inference.spec import Color, DetectorKind, Fit, Layout, Spec
 from swarm_consensus.inference.subjects.questions import detected_classes
+from swarm_consensus.inference.zones.yaml_keys import parse_polygons
 
 # More candidates are too slow to compare and suggest that the threshold is too low.
 CANDIDATES_MAX = 3000
@@ -58,6 +66,11 @@ class Thresholds:
     score_min: float
     overlap_max: float
     detections_max: int
+
+
+# Weaker boxes are misses with any usual `sighting_score`. People in a crowd overlap much.
+ZONE_SCORE_MIN = 0.05
+_FOR_ZONES = Thresholds(ZONE_SCORE_MIN, overlap_max=0.6, detections_max=200)
 
 
 @value
@@ -151,7 +164,11 @@ class Detector:
         classes = published_classes(labels, spec.classes)
         self.published = [labels[number] for number in classes]
         self._is_published = np.isin(np.arange(len(labels)), classes)
-        self._asked = detected_classes(labels, spec.detect)
+        on_the_map = parse_polygons(spec.zones, 'zones')
+        asked = detected_classes(labels, spec.detect)
+        self._asked = {name: each for name, each in asked.items() if name not in on_the_map}
+        self._image_zones = parse_polygons(spec.image_zones, 'image_zones')
+        self._is_object = np.isin(np.arange(len(labels)), published_classes(labels, ()))
         self._info = opened.info(shape, ', '.join(self._names), trial.run_time_s, ())
 
     def _set_input(self, pictures: NDArray[Any], size: tuple[int, int]) -> None:
@@ -209,7 +226,8 @@ class Detector:
         """
         Return the best score of the labels of each subject in `detect`; 0 if there is no box.
 
-        `classes` and the thresholds do not apply, since a hidden box would count as absence.
+        `classes` and the thresholds do not apply, since a hidden box would count as absence. With
+        an `image_zone`, only the boxes that stand in it count. Subjects with a `zone` are left out.
 
         :raises NonFiniteOutputError: a score is NaN or infinity.
         :raises InvalidOutputError: see `Head.candidates`.
@@ -220,7 +238,19 @@ class Detector:
         }
         if not all(map(math.isfinite, best.values())):
             raise NonFiniteOutputError('the model answered with scores that are not numbers')
+        if any(best[subject] > ZONE_SCORE_MIN for subject in self._image_zones):
+            boxes = self.all_boxes(answers)
+            feet = box_feet(boxes.corners, self.preprocessor.turns) / self.preprocessor.image_size
+            for subject, corners in self._image_zones.items():
+                # A box that the border of the image cuts ends exactly on a zone's edge there.
+                is_inside = depth_inside(np.reshape(corners, (-1, 2)), feet) > -1e-6
+                counts = is_inside & np.isin(boxes.classes, self._asked[subject])
+                best[subject] = float(boxes.scores[counts].max(initial=0.0))
         return best
+
+    def all_boxes(self, answers: Sequence[NDArray[Any]]) -> Boxes:
+        """Return the boxes for zones: of all labels, and also weak ones; see `decode_boxes`."""
+        return self._boxes(answers, _FOR_ZONES, self._is_object)
 
     def decode_boxes(self, answers: Sequence[NDArray[Any]], thresholds: Thresholds) -> Boxes:
         """
@@ -229,6 +259,11 @@ class Detector:
         :raises NonFiniteOutputError: see `Head.candidates`.
         :raises InvalidOutputError: see `Head.candidates`.
         """
+        return self._boxes(answers, thresholds, self._is_published)
+
+    def _boxes(
+        self, answers: Sequence[NDArray[Any]], thresholds: Thresholds, is_wanted: NDArray[np.bool_]
+    ) -> Boxes:
         layout = self.layout
         candidates = layout.head.candidates(answers, thresholds.score_min)
         scores = candidates.scores
@@ -239,8 +274,8 @@ class Detector:
             return Boxes(np.empty((0, 4)), scores, classes)
         # Drop unwanted classes first, so that they do not count against the limits. Keep unlabelled
         # classes, which are reported below.
-        unnamed = (classes < 0) | (classes >= len(self._is_published))
-        keep = unnamed | self._is_published.take(classes, mode='clip')
+        unnamed = (classes < 0) | (classes >= len(is_wanted))
+        keep = unnamed | is_wanted.take(classes, mode='clip')
         if not keep.all():
             scores = scores[keep]
             classes = classes[keep]

@@ -22,9 +22,11 @@ from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
+from swarm_consensus.inference.zones.surroundings import DetectedImage
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.node.belief_output import BeliefOutput
+    from swarm_consensus.inference.node.camera.zone_topics import ZoneTopics
     from swarm_consensus.inference.node.place_topics import PlaceTopics
 
 DEPTH = 10
@@ -35,6 +37,7 @@ class DetectionOutput:
     Publisher of `detections` and, on demand, `detections_image`; see `InferenceOutput`.
 
     :param beliefs: the publisher for the subjects in `detect`, if there are any.
+    :param zones: likewise for those with a `zone`.
     """
 
     unit = 'pictures'
@@ -45,11 +48,13 @@ class DetectionOutput:
         model: Detector,
         places: PlaceTopics | None = None,
         beliefs: BeliefOutput | None = None,
+        zones: ZoneTopics | None = None,
     ) -> None:
         self._node = node
         self._model: Network = model
         self._places = places
         self._beliefs = beliefs
+        self._zones = zones
         self._thresholds: Thresholds | None = None
         self._detected = 0
         self._refused = 0
@@ -85,6 +90,9 @@ class DetectionOutput:
         boxes = model.decode_boxes(answer, self._thresholds)
         if self._beliefs is not None:
             self._beliefs.publish_presence(arrival, loaded, model.best_scores(answer))
+        # The new stamp of a repeated image would make old evidence look younger than it is.
+        if self._zones is not None and not arrival.is_repeat:
+            self._zones.add(_for_zones(arrival, model, answer), model.info.sha256)
         self._detected += len(boxes.scores)
         if boxes.refused:
             self._refused += boxes.refused
@@ -136,6 +144,9 @@ class DetectionOutput:
         )
         if self._beliefs is not None:
             self._beliefs.apply_parameters(values)
+        if self._zones is not None:
+            self._zones.camera.sighting_score = values['sighting_score']
+            self._zones.camera.absent_after_s = values['absent_after']
 
     def diagnostic_values(self) -> dict[str, str]:
         """See InferenceOutput."""
@@ -161,6 +172,8 @@ class DetectionOutput:
             self._places.destroy()
         if self._beliefs is not None:
             self._beliefs.destroy()
+        if self._zones is not None:
+            self._zones.destroy()
 
     def _publish_image(
         self, arrival: Arrival, loaded: ActiveModel, boxes: Boxes, labels: Sequence[str]
@@ -177,3 +190,21 @@ class DetectionOutput:
         message.data = array('B', np.ascontiguousarray(picture).tobytes())
         pause_marks_for(len(message.data))
         self._image_publisher.publish(message)
+
+
+def _for_zones(arrival: Arrival, model: Detector, answer: Any) -> DetectedImage:
+    boxes = model.all_boxes(answer)
+    placement = model.preprocessor.placement
+    return DetectedImage(
+        stamp_ns=arrival.stamp_ns,
+        frame=arrival.frame_id,
+        corners=boxes.corners,
+        scores=boxes.scores.astype(np.float64),
+        labels=[model.spec.labels[number] for number in boxes.classes.tolist()],
+        size=model.preprocessor.image_size,
+        region=placement.box,
+        model_scale=min(
+            placement.to_rows / placement.rows, placement.to_columns / placement.columns
+        ),
+        is_blind=arrival.is_blind,
+    )

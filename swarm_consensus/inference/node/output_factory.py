@@ -43,5 +43,10 @@ def make_output(
         from swarm_consensus.inference.node.place_topics import PlaceTopics
 
         places = PlaceTopics(node, robot, values)
+    zones = None
+    if values['zones']:
+        from swarm_consensus.inference.node.camera.zone_topics import ZoneTopics
+
+        zones = ZoneTopics(node, robot, values)
     assert isinstance(model, Detector)
-    return DetectionOutput(node, model, places, beliefs)
+    return DetectionOutput(node, model, places, beliefs, zones)

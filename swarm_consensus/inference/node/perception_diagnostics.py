@@ -21,7 +21,7 @@ class PerceptionDiagnostics:
     """
     Periodic report of the problems since the previous report.
 
-    :param subject: `tracks` or `places`.
+    :param subject: `tracks`, `places` or `zones`.
     :param detections: problems with unusable detections.
     :param others: problems with transforms, poses and calibrations.
     :param unseen: valid detections that could not be located.

@@ -12,11 +12,13 @@ from pathlib import Path
 from typing import Any
 
 from swarm_consensus.core.base.graph.topic_names import validate_topic
+from swarm_consensus.core.decide.values.zones import zone_grid
 from swarm_consensus.inference.errors import ModelError, with_model
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.label_files import looks_like_file, read_label_file
 from swarm_consensus.inference.spec import Spec, spec_from
-from swarm_consensus.inference.subjects.questions import answered_subjects
+from swarm_consensus.inference.subjects.questions import answered_subjects, grouped
+from swarm_consensus.inference.zones.yaml_keys import parse_polygons
 
 # Every robot refuses a longer label or subject.
 TEXT_CHARACTERS_MAX = 256
@@ -49,6 +51,7 @@ def validate_inference(values: Mapping[str, Any]) -> Spec:
     except ModelError as error:
         raise ValueError(with_model(error, str(values['model']))) from None
     validate_topic('topic', values['topic'])
+    _check_zones(values)
     if values['places'] != 'none':
         if not detects:
             raise ValueError('places is for detectors: leave it out, or set task to detection')
@@ -56,6 +59,30 @@ def validate_inference(values: Mapping[str, Any]) -> Spec:
         validate_topic('places_topic', places_topic(values))
         validate_topic('places_camera_info', camera_info_topic(values))
     return spec
+
+
+def _check_zones(values: Mapping[str, Any]) -> None:
+    on_the_map = parse_polygons(values['zones'], 'zones')
+    in_the_image = parse_polygons(values['image_zones'], 'image_zones')
+    if unknown := {*on_the_map, *in_the_image} - grouped(values['detect']).keys():
+        raise ValueError(f'{min(unknown)!r} has a zone, but is not in detect')
+    for subject, corners in on_the_map.items():
+        try:
+            zone_grid(corners)
+        except ValueError as error:
+            raise ValueError(f'zones: the polygon of {subject!r} {error}') from None
+    if on_the_map:
+        heights_from(values)
+        validate_topic('places_camera_info', camera_info_topic(values))
+    left, top, right, bottom = values['crop'] or (0.0, 0.0, 1.0, 1.0)
+    for subject, corners in in_the_image.items():
+        is_seen = all(left <= x <= right for x in corners[::2])
+        is_seen &= all(top <= y <= bottom for y in corners[1::2])
+        if not is_seen or values['fit'] == 'crop':
+            raise ValueError(
+                f'the model would not see all of the image_zone of {subject!r}: change `crop` or '
+                '`fit`'
+            )
 
 
 def _labels_from(values: Mapping[str, Any]) -> list[str]:

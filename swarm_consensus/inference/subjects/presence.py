@@ -17,10 +17,13 @@ from swarm_consensus.inference.subjects.smoothing import ImageIntervals, share_o
 
 SIGHTING_SCORE = 0.5
 ABSENT_AFTER_S = 1.3
+MISS_SCORE_PART = 0.3
+MISS_LOG_ODDS = -3.5
+SIGHTING_LOG_ODDS = 3.7
 
 # The targets of a miss, of a doubtful box and of a sighting, at these parts of `sighting_score`.
-_SCORE_PARTS = (0.3, 0.5, 1.0)
-_TARGET_LOG_ODDS = (-3.5, 0.0, 3.7)
+_SCORE_PARTS = (MISS_SCORE_PART, 0.5, 1.0)
+_TARGET_LOG_ODDS = (MISS_LOG_ODDS, 0.0, SIGHTING_LOG_ODDS)
 # The log-odds of the default `confidence`, 0.9.
 _SURE_LOG_ODDS = math.log(9.0)
 # From even odds, one sighting gives at most 0.8, and sightings for 0.4 s give 0.9.

@@ -195,6 +195,11 @@ def target_of(swarm: Swarm, subject: str | None) -> CalibrationTarget:
         subject = names[0]
     if subject is None or subject not in names:
         raise CalibrationError(f'--subject must be one of: {listed(names)}')
+    if swarm.subjects[subject].get('zone'):
+        raise CalibrationError(
+            f'{subject} has a `zone`, which images alone cannot answer; fit `sighting_score` to a '
+            'subject with only `detect` on the same detector'
+        )
     robots = tuple(robot.name for robot in swarm.robots)
     consensus = {**swarm.robots[0].consensus, 'robots': robots}
     try:

@@ -1,14 +1,17 @@
-"""Three real robots answer subjects with `detect`, `select` and `numbers` from one camera each."""
+"""Three real robots with one camera each answer `detect`, `zone`, `select` and `numbers`."""
 
+from geometry_msgs.msg import TransformStamped
 import numpy as np
-from sensor_msgs.msg import Image
+from sensor_msgs.msg import CameraInfo, Image
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.presence import SIDE, colour_detector, scene
 from swarm_testing.robot_processes import RobotProcesses, names
+from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection2DArray
 
 from swarm_consensus.core.decide.values.estimates import parse_estimates
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.msg import Belief, Decision
 
 SWARM = """
@@ -22,9 +25,20 @@ inference:
 subjects:
   intruder: {detect: person}
   vehicle: {detect: car, same_place: true}
+  floor: {detect: person, zone: [[-1.05, -1.05], [1.05, -1.05], [1.05, 1.05], [-1.05, 1.05]]}
   colour: {select: red}
   light: {numbers: [r, g, b], tolerance: [0.5, 5, 0.5]}
 """
+
+
+def from_the_ceiling(frame):
+    """Return the transform of a camera that looks straight down from 2.5 m."""
+    step = TransformStamped(child_frame_id=frame)
+    step.header.frame_id = 'map'
+    step.transform.translation.z = 2.5
+    step.transform.rotation.x = 1.0
+    step.transform.rotation.w = 0.0
+    return step
 
 
 def test_one_sighting_is_enough_and_a_blind_robot_is_no_evidence_of_absence(processes, tmp_path):
@@ -42,6 +56,12 @@ def test_one_sighting_is_enough_and_a_blind_robot_is_no_evidence_of_absence(proc
     }
     with NodeProbe('/robot_1') as probe:
         cameras = [probe.publisher(Image, f'/{robot}/image') for robot in names(3)]
+        # Only robot_2 knows where its camera is.
+        calibration = probe.publisher(CameraInfo, '/robot_2/camera_info')
+        transforms = probe.node.create_publisher(TFMessage, '/robot_2/tf_static', latched_qos(1))
+        transforms.publish(TFMessage(transforms=list(map(from_the_ceiling, views))))
+        matrix = [SIDE, 0, SIDE / 2, 0, SIDE, SIDE / 2, 0, 0, 1]
+        info = CameraInfo(width=SIDE, height=SIDE, k=list(map(float, matrix)))
         decisions = probe.collect(Decision, 'decision', 100)
         beliefs = probe.collect(Belief, '/robot_3/belief', 100)
         detections = probe.collect(Detection2DArray, '/robot_3/detections')
@@ -53,6 +73,8 @@ def test_one_sighting_is_enough_and_a_blind_robot_is_no_evidence_of_absence(proc
                     image.header.frame_id = view
                     image.data = views[view]().tobytes()
                     camera.publish(image)
+                info.header.frame_id = shown.split()[1]
+                calibration.publish(info)
                 probe.turn(0.2)
                 newest = [each for each in decisions if each.subject == subject][-1:]
                 return any(map(condition, newest))
@@ -70,6 +92,9 @@ def test_one_sighting_is_enough_and_a_blind_robot_is_no_evidence_of_absence(proc
         assert not any(each.choice == 'absent' for each in decisions if each.subject == 'intruder')
         show_until('empty empty empty', 'intruder', decided('absent'))
         show_until('empty empty frozen', 'intruder', undecided(''))
+        show_until('person empty person', 'floor', decided('absent'))
+        show_until('empty person empty', 'floor', decided('present'))
+        show_until('empty covered empty', 'floor', undecided('no robot sees'))
         show_until('car car car', 'vehicle', decided('present'))
         show_until('car car car', 'colour', decided('other'))
         show_until('person person person', 'colour', decided('red'))

@@ -1,0 +1,1 @@
+"""Seeded runs of subjects with zones: moving robots, walls, people and poor poses."""
