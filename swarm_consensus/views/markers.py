@@ -9,20 +9,28 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from enum import Enum
+from itertools import pairwise
 import math
 from types import MappingProxyType
 import zlib
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.geometry.types import Point3
-from swarm_consensus.core.base.values import value
+from swarm_consensus.features.fleet.site.locations import ZONE_FRAME
 from swarm_consensus.views.evidence.explanation import support_text
+from swarm_consensus.views.marker_values import Marker, MarkerColor, Shape
 from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.places import places
 from swarm_consensus.views.right_of_way import RightOfWayView, route_words
 from swarm_consensus.views.text import headline, plain
 from swarm_consensus.views.values import LinkDirection, RobotRow, SubjectView, SwarmView, TaskLine
+from swarm_consensus.views.zones.shown import (
+    ABSENT,
+    NO_ANSWER,
+    PRESENT,
+    shown_zones,
+    unseen_crosses,
+)
 
 # With more robots, only faulty links are drawn.
 LINKS_DRAWN_ROBOTS_MAX = 40
@@ -38,36 +46,11 @@ DASHES = 8
 
 LAYERS = (
     *('headline', 'robots', 'leader', 'names', 'links', 'parts', 'beliefs', 'answers', 'tasks'),
-    *('objects', 'routes', 'held', 'waits', 'closed'),
+    *('objects', 'zones', 'unseen', 'routes', 'held', 'waits', 'closed'),
 )
 # Statuses in which robots may be working on a task, and final statuses.
 HELD = frozenset({'AWARDED', 'STARTED', 'STOPPING'})
 ENDED = frozenset({'DONE', 'FAILED', 'CANCELLED', 'EXPIRED'})
-
-
-class Shape(Enum):
-    """The type of a marker; sizes and points are used as in visualization_msgs/Marker."""
-
-    CUBE = 'cube'
-    CYLINDER = 'cylinder'
-    LINES = 'lines'  # each pair of points is a line
-    STRIP = 'strip'  # each point is joined to the next one
-    TEXT = 'text'  # faces the viewer; the z of its size is the height
-
-
-@value
-class MarkerColor:
-    """An RGBA colour with components from 0 to 1."""
-
-    red: float
-    green: float
-    blue: float
-    alpha: float = 1.0
-
-    def faded(self, alpha: float) -> MarkerColor:
-        """Return the same colour with the given opacity."""
-        return MarkerColor(self.red, self.green, self.blue, alpha)
-
 
 BLUE = MarkerColor(0.22, 0.53, 0.90)
 GREEN = MarkerColor(0.29, 0.76, 0.42)
@@ -88,28 +71,7 @@ LABELS = (
 _STATES = {'alive': BLUE, 'suspect': AMBER, 'dead': RED, 'left': GREY, 'unknown': GREY}
 _TASKS = {'OPEN': WHITE, 'AWARDED': AMBER, 'STARTED': BLUE, 'STOPPING': RED}
 _ROUTES = {'waiting': AMBER, 'lost': RED, 'conflict': RED, 'manual': LABELS[4]}
-
-
-@value
-class Marker:
-    """
-    One marker to draw.
-
-    :param layer: one of `LAYERS`, which users can toggle.
-    :param key: unique identifier within the layer.
-    :param at: centre in m; for lines, the origin of their points.
-    :param size_m: width, depth and height; for lines, the first value is the line width.
-    :param points: points of a line, in m.
-    """
-
-    layer: str
-    key: tuple[str, ...]
-    shape: Shape
-    at: Point3
-    size_m: Point3
-    color: MarkerColor
-    points: tuple[Point3, ...] = ()
-    text: str = ''
+_ZONES = {ABSENT: GREEN, PRESENT: RED, NO_ANSWER: AMBER}
 
 
 def markers(
@@ -117,6 +79,7 @@ def markers(
     known: Mapping[str, Point3],
     size_m: float,
     moved: Mapping[str, Point3] = MappingProxyType({}),
+    frame_id: str = ZONE_FRAME,
 ) -> tuple[Marker, ...]:
     """
     Return all markers of a snapshot, in the order of `LAYERS`.
@@ -124,9 +87,10 @@ def markers(
     :param known: known robot positions; other robots are placed on circles.
     :param size_m: robot diameter, which scales everything else; must be positive.
     :param moved: displacement of each robot from its unknown start position.
+    :param frame_id: frame of the markers; zones are drawn only in their own.
     """
     at = places(snapshot, known, 4.0 * size_m, moved)
-    return tuple(_Drawing(snapshot, at, size_m).all())
+    return tuple(_Drawing(snapshot, at, size_m).all(frame_id))
 
 
 def _words(text: str) -> str:
@@ -152,7 +116,7 @@ class _Drawing:
         self._line = 0.08 * size_m
         self._letter = 0.45 * size_m
 
-    def all(self) -> Iterator[Marker]:
+    def all(self, frame_id: str) -> Iterator[Marker]:
         yield from self._headline()
         yield from self._robots()
         yield from self._leader()
@@ -163,6 +127,8 @@ class _Drawing:
         yield from self._answers()
         yield from self._tasks()
         yield from self._objects()
+        if frame_id.lstrip('/') == ZONE_FRAME:
+            yield from self._zones()
         if (listing := self._snapshot.right_of_way) is not None:
             yield from self._routes(listing)
             yield from self._closed(listing)
@@ -306,6 +272,9 @@ class _Drawing:
         shown: dict[str, list[str]] = {}
         for subject in self._snapshot.subjects:
             for belief in subject.beliefs:
+                if subject.zone and not belief.probabilities:
+                    # Most zones are out of a robot's view, and would displace its beliefs.
+                    continue
                 at = self._at.get(belief.robot)
                 lines = shown.setdefault(belief.robot, [])
                 if at is None or len(lines) > BELIEFS_SHOWN:
@@ -411,6 +380,27 @@ class _Drawing:
                 ways += [each.place_m, (x + along, y + across, z + up)]
         if ways:
             yield self._lines('objects', ('in a second',), ways, WHITE, Shape.LINES)
+
+    def _zones(self) -> Iterator[Marker]:
+        """Yield each zone's outline, dashed without an answer, and a cross on each unseen cell."""
+        zones = shown_zones(self._snapshot)
+        for shown in zones:
+            name = shown.subject
+            color = _ZONES[shown.answer]
+            corners = [(x, y, self._line) for x, y in shown.zone.corners]
+            edges = list(pairwise([*corners, corners[0]]))
+            if shown.answer == NO_ANSWER:
+                points = [point for edge in edges for point in _dashed(*edge)]
+            else:
+                points = [point for edge in edges for point in edge]
+            yield self._lines('zones', ('outline', name), points, color, Shape.LINES)
+            # The answer has its own line, so that a long name cannot cut it off.
+            lines = filter(None, (name, shown.answer, *shown.note.split('; ')))
+            at = (*shown.zone.middle, 2.0 * self._letter)
+            yield self._text('zones', ('text', name), at, '\n'.join(map(_words, lines)), color, 0.8)
+        for shown in zones:
+            if points := [(x, y, 0.0) for x, y in unseen_crosses(shown.zone)]:
+                yield self._lines('unseen', (shown.subject,), points, GREY, Shape.LINES)
 
     # -- right of way ------------------------------------------------------------------------------
 

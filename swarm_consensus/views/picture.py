@@ -26,6 +26,7 @@ from swarm_consensus.views.links import (
 from swarm_consensus.views.subjects import SubjectViews
 from swarm_consensus.views.traffic import Rates
 from swarm_consensus.views.values import ObjectLine, RobotRow, SubjectView, SwarmView, WorkView
+from swarm_consensus.views.zones.cameras import ReportedView
 
 
 @dataclass(slots=True)
@@ -35,6 +36,8 @@ class _Robot:
     rates: Rates = field(default_factory=Rates)
     findings: tuple[Finding, ...] | None = None
     findings_ns: int = 0
+    # The robot's clock minus the observer's, or less.
+    clock_offset_ns: int = 0
 
 
 class Picture:
@@ -87,6 +90,7 @@ class Picture:
         elif status.incarnation < robot.status.incarnation:
             return
         robot.status, robot.told_ns = replace(status, radio=robot.status.radio), now_ns
+        robot.clock_offset_ns = stamp_ns - now_ns
         robot.rates.tell(status, stamp_ns)
         self._subjects.mark(status.robot)
         if status.radio is not None:
@@ -159,6 +163,15 @@ class Picture:
             self._subjects.tell_measurement(robot, subject, numbers, now_ns)
         else:
             self._odd_beliefs += 1
+
+    def tell_zone_view(self, name: str, view: ReportedView, now_ns: int) -> None:
+        """Add a view of a robot whose status is known; an invalid one is only counted."""
+        if not view.is_valid():
+            self._odd_beliefs += 1
+        elif (robot := self._robots.get(name)) is not None:
+            # A slow model delivers views that the robot already rejects as too old.
+            born_ns = min(now_ns, view.stamp_ns - robot.clock_offset_ns)
+            self._subjects.tell_zone_view(name, view, born_ns)
 
     def tell_work(self, work: WorkView) -> None:
         """Store the tasks and missions reported by a robot."""

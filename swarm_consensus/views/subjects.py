@@ -10,16 +10,19 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.core.decide.fusion.contradiction import is_rejected
 from swarm_consensus.core.decide.fusion.rules import LOG_RATIO_MIN, Floats, fuse, normalise
 from swarm_consensus.core.decide.policy.settings import serving
 from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.answers import AnswerRead, SubjectAnswers
 from swarm_consensus.views.numbers import LastMeasurement, are_at_one, measurement_rows
 from swarm_consensus.views.values import BeliefRow, SubjectView
+from swarm_consensus.views.zones.cameras import ReportedView, ZoneCameras
 
 # Display limits; the most recently reported subjects are kept.
 SUBJECTS_MAX = 200
@@ -38,6 +41,7 @@ class _Told:
     beliefs: dict[str, _Belief] = field(default_factory=dict)
     measurements: dict[str, LastMeasurement] = field(default_factory=dict)
     answers: SubjectAnswers = field(default_factory=SubjectAnswers)
+    cameras: ZoneCameras | None = None
 
 
 class SubjectViews:
@@ -100,6 +104,12 @@ class SubjectViews:
         """Add a robot's valid measurement."""
         self._of(subject).measurements[robot] = LastMeasurement(numbers, now_ns)
 
+    def tell_zone_view(self, robot: str, view: ReportedView, born_ns: int) -> None:
+        """Add a camera's valid view of a zone, whose image was taken at `born_ns`."""
+        told = self._of(view.subject.partition(CAMERA_MARK)[0])
+        told.cameras = told.cameras or ZoneCameras()
+        told.cameras.add(robot, view, born_ns)
+
     def tell_answer(self, robot: str, decision: Decision) -> None:
         """Add a decision that has an answer, or has expired."""
         self._of(decision.subject).answers.add(robot, decision)
@@ -110,6 +120,7 @@ class SubjectViews:
         for subject, told in self._told.items():
             times_ns = [belief.told_ns for belief in told.beliefs.values()]
             times_ns += [last.received_ns for last in told.measurements.values()]
+            times_ns += told.cameras.times_ns() if told.cameras else []
             believed_ns = max(times_ns, default=None)
             due_ns = told.answers.read_due_ns(heard, believed_ns, now_ns)
             if due_ns is not None and due_ns <= now_ns:
@@ -123,7 +134,7 @@ class SubjectViews:
         told = self._told.get(subject)
         if told is not None:
             told.answers.end_read(read, found, applied_index)
-            if not (told.beliefs or told.measurements or told.answers.foremost(())):
+            if not (told.beliefs or told.measurements or told.cameras or told.answers.foremost(())):
                 del self._told[subject]
 
     def mark(self, robot: str) -> None:
@@ -199,7 +210,7 @@ class SubjectViews:
             pooled = _together(np.array(counted), self._correlation(subject, heard))
             together = tuple(pooled.tolist())
         answers = told.answers.look(now_ns)
-        return SubjectView(
+        view = SubjectView(
             subject,
             labels,
             tuple(rows),
@@ -208,6 +219,10 @@ class SubjectViews:
             answers.get(told.answers.foremost(heard)),
             are_at_one(answers[robot] for robot in answers if robot in heard),
         )
+        if told.cameras is None:
+            return view
+        zone, sightings = told.cameras.look(heard, now_ns)
+        return replace(view, labels=PRESENCE_LABELS, beliefs=sightings, together=(), zone=zone)
 
     def _has_own_places(self, subject: str, heard: Collection[str]) -> bool:
         """Return whether a robot reports that each looks at another place."""

@@ -14,6 +14,7 @@ from swarm_consensus.features.fleet.site.locations import Location
 from swarm_consensus.views.detectors import DetectorRow
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.right_of_way import RightOfWayView
+from swarm_consensus.views.zones.state import ZoneState
 
 
 class LinkDirection(Enum):
@@ -149,10 +150,12 @@ class BeliefRow:
     A robot's own belief about a subject, or its measurement.
 
     :param probabilities: probability of each label of the subject, in label order, under a flat
-        prior.
+        prior. It is empty for a measurement, and for a zone that the robot does not see; then
+        `confidence` has no meaning.
+    :param choice: the likeliest label. For a zone, it also says how much of it the robot sees.
     :param fresh: whether it is recent enough to count in `SubjectView.together`.
     :param apart: whether more than half of the fresh beliefs favour one other label.
-    :param measured: its numbers; `choice` is then their text, and `confidence` has no meaning.
+    :param measured: its numbers; `choice` is then their text.
     """
 
     robot: str
@@ -202,6 +205,7 @@ class SubjectView:
         subject's `correlation`; their mean if they contradict each other; the surest sighting
         with `fusion: any`; empty if there are none. The swarm's own fusion follows the whole
         policy instead.
+    :param zone: the subject's zone, once a camera has reported on it; `together` is then empty.
     """
 
     subject: str
@@ -211,6 +215,7 @@ class SubjectView:
     answers: tuple[RobotDecision, ...]
     answer: RobotDecision | None
     at_one: bool
+    zone: ZoneState | None = None
 
 
 @value

@@ -7,6 +7,7 @@ from swarm_consensus.views.values import SubjectView, SwarmView
 
 # An answer whose evidence is older than this is shown as last known.
 EVIDENCE_CURRENT_S = 10.0
+AGE_UNKNOWN = 'age unknown'
 
 
 def current_answers(view: SwarmView, count: int) -> Row:
@@ -20,16 +21,17 @@ def current_answers(view: SwarmView, count: int) -> Row:
     rows = [
         answer_row(subject, view, heard)
         | {
-            'doubt': _doubt(subject, heard, with_quorum),
+            'doubt': answer_doubt(subject, heard, with_quorum),
             'known_s': _known_since_s(subject, view),
             'sightings': current_beliefs(subject)['beliefs'],
+            'unseen': subject.zone.unseen_text if subject.zone else None,
         }
         for subject in subjects[:count]
     ]
     return {'subjects': rows, 'total': len(subjects), 'detectors': view.detectors}
 
 
-def _doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
+def answer_doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
     """Return why the answer may be outdated; '' if it is current, or if there is none."""
     answer = subject.answer
     if answer is None:
@@ -43,7 +45,7 @@ def _doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
     if answer.proposed:
         return ''
     if answer.oldest_age_s is None:
-        return 'age unknown'
+        return AGE_UNKNOWN
     return 'no recent evidence' if answer.oldest_age_s > EVIDENCE_CURRENT_S else ''
 
 

@@ -67,7 +67,10 @@ async def explain_decision(reader: EventLogReader, view: SwarmView, key: Decisio
         return Explanation(
             key.subject, sentence, EvidenceQuality.UNAVAILABLE, f'{key.robot}: {error}.'
         )
-    return await explain_line(reader, heard_robots(view), key, line)
+    explanation = await explain_line(reader, heard_robots(view), key, line)
+    # It is usual that most robots do not see a zone.
+    has_zone = any(each.zone for each in view.subjects if each.subject == key.subject)
+    return replace(explanation, missing=()) if has_zone else explanation
 
 
 async def explain_line(

@@ -52,8 +52,8 @@ def current_beliefs(subject: SubjectView) -> Row:
         {
             'robot': each.robot,
             'label': each.choice,
-            'probability': None if each.measured else round(each.confidence, 3),
-            'sure': '' if each.measured else format_confidence_percent(each.confidence),
+            'probability': round(each.confidence, 3) if each.probabilities else None,
+            'sure': format_confidence_percent(each.confidence) if each.probabilities else '',
             'apart': each.apart,
             'old_s': None if each.fresh else round(each.age_s),
         }

@@ -1,4 +1,4 @@
-"""The map's items for objects and links. Numbers are rounded, so that noise causes no traffic."""
+"""The map's items for objects, zones and links. Numbers are rounded, so noise causes no traffic."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Collection, Sequence
 import math
 
 from swarm_consensus.views.values import LinkDirection, LinkRow, ObjectLine, SwarmView
+from swarm_consensus.views.zones.shown import ShownZone
 
 # 95 % of a two-dimensional normal distribution lie within this many standard deviations.
 SIGMAS = math.sqrt(-2.0 * math.log(0.05))
@@ -45,6 +46,19 @@ def object_item(line: ObjectLine) -> dict[str, object]:
         'y': round(line.place_m[1], 2),
         'ellipse': ellipse(line.covariance),
         'velocity': [round(each, 1) for each in line.velocity_mps[:2]],
+    }
+
+
+def zone_item(shown: ShownZone) -> dict[str, object]:
+    """Return the item of the collection `zones`."""
+    x, y = shown.zone.middle
+    return {
+        'x': x,
+        'y': y,
+        'corners': shown.zone.corners,
+        'unseen': shown.zone.unseen,
+        'answer': shown.answer,
+        'note': shown.note,
     }
 
 

@@ -13,9 +13,11 @@ import threading
 
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.fleet.site.locations import ZONE_FRAME
 from swarm_consensus.views.fleet_map.floor import FloorPlan
-from swarm_consensus.views.fleet_map.items import link_qualities, object_item
+from swarm_consensus.views.fleet_map.items import link_qualities, object_item, zone_item
 from swarm_consensus.views.values import SwarmView
+from swarm_consensus.views.zones.shown import shown_zones
 
 DEFAULT_FRAME = 'map'
 FRESH_S = 5.0
@@ -101,7 +103,7 @@ class FleetMap:
         self._notes = notes
 
     def collections(self, view: SwarmView, now_s: float) -> dict[str, dict[str, object]]:
-        """Return the collections `floor`, `poses`, `routes`, `objects`, `links` and `map`."""
+        """Return `floor`, `poses`, `routes`, `objects`, `zones`, `links` and `map`."""
         poses: dict[str, object] = {}
         routes: dict[str, object] = {}
         with self._lock:
@@ -119,11 +121,16 @@ class FleetMap:
         objects = [each for each in view.objects if each.frame.lstrip('/') in ('', frame)]
         links = link_qualities(view, poses)
         notes = list(self._describe(view, len(objects), len(links)))
+        zones = shown_zones(view)
+        if zones and frame != ZONE_FRAME:
+            notes.append(wrong_frame('The layer of zones', ZONE_FRAME, frame))
+            zones = []
         return {
             'floor': {} if floor is None else {'': floor.item()},
             'poses': poses,
             'routes': routes,
             'objects': {each.id: object_item(each) for each in objects},
+            'zones': {each.subject: zone_item(each) for each in zones},
             'links': {
                 f'{first} {second}': {'ends': (first, second), 'quality': quality}
                 for first, second, quality in links[:LINKS_MAX]

@@ -12,7 +12,7 @@ MARKERS = 'visualization_msgs/msg/MarkerArray'
 STATUS = MESSAGES + 'SwarmStatus'
 BELIEF = MESSAGES + 'Belief'
 WORKER = MESSAGES + 'WorkerState'
-INPUTS = {BELIEF, MESSAGES + 'Measurement', WORKER, MESSAGES + 'WorkerCondition'}
+INPUTS = {BELIEF, WORKER, *(MESSAGES + x for x in ('Measurement', 'ZoneView', 'WorkerCondition'))}
 
 
 def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:

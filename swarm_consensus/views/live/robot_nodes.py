@@ -13,15 +13,20 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.base.geometry.types import Point3
-from swarm_consensus.msg import Decision, Measurement, RadioStatus, StopState, SwarmStatus
+from swarm_consensus.msg import Decision, Measurement, RadioStatus, StopState, SwarmStatus, ZoneView
 from swarm_consensus.views.live.graph import MESSAGES, topics_of
+from swarm_consensus.views.subjects import SUBJECTS_MAX
 
 _LATCHED_TYPES = (RadioStatus, SwarmStatus, Decision, StopState)
+# A robot has these topics only if a subject needs them.
+_OPTIONAL_TYPES = (Measurement, ZoneView)
 _LATCHED = QoSProfile(
     depth=100, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
 # An observer must not block a robot or cause retransmissions.
 _NEWEST = QoSProfile(depth=10, reliability=ReliabilityPolicy.BEST_EFFORT)
+# One image gives a view of each zone at once, and a short queue would always lose the same ones.
+_BURST = QoSProfile(depth=SUBJECTS_MAX, reliability=ReliabilityPolicy.BEST_EFFORT)
 
 
 @dataclass(slots=True)
@@ -87,11 +92,11 @@ class RobotNodes:
                 self._found = {**self._found, (namespace, name): found}
                 if self._odom:
                     self._subscribe(found, f'{namespace.rstrip("/")}/{self._odom}', Odometry)
-            # Only `measurement` is optional. One more look finds it, if it was announced last.
+            # One more look finds an optional topic, if it was announced last.
             found.is_discovered = all(
                 kind in {topics.get(topic) for topic in found.topics}
                 for kind, message_type in self._types.items()
-                if message_type is not Measurement
+                if message_type not in _OPTIONAL_TYPES
             )
             for topic, kind in topics.items():
                 if kind in self._types and topic not in found.topics:
@@ -105,5 +110,5 @@ class RobotNodes:
 
     def _subscribe(self, sender: RobotNode, topic: str, kind: Any) -> None:
         receive = partial(self._callbacks[kind], sender)
-        qos = _LATCHED if kind in _LATCHED_TYPES else _NEWEST
+        qos = _LATCHED if kind in _LATCHED_TYPES else _BURST if kind is ZoneView else _NEWEST
         self._subscriptions.append(self._node.create_subscription(kind, topic, receive, qos))

@@ -44,6 +44,7 @@ from swarm_consensus.msg import (
     SwarmStatus,
     WorkerCondition,
     WorkerState,
+    ZoneView,
 )
 from swarm_consensus.srv import Read
 from swarm_consensus.views.answers import AnswerRead
@@ -59,6 +60,7 @@ from swarm_consensus.views.paced_clock import PacedClock
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.robot_reports import RobotDetails, RobotReports
 from swarm_consensus.views.values import ObjectLine, SwarmView, WorkView
+from swarm_consensus.views.zones.cameras import ReportedView
 
 LOOK_AROUND_S = 0.5
 ASK_S = 1.0
@@ -129,6 +131,7 @@ class SwarmObserver:
             Decision: self._on_decision,
             Belief: self._on_belief,
             Measurement: self._on_measurement,
+            ZoneView: self._on_zone_view,
             WorkerState: self._on_worker,
             WorkerCondition: self._on_condition,
             StopState: self._on_stop,
@@ -321,14 +324,14 @@ class SwarmObserver:
                 if len(self._sights) >= SIGHTS_MAX:
                     self._sights.clear()
                 self._sights[seen.swarm, seen.robot] = seen
-                if seen.swarm == self._swarm and seen.findings is not None:
-                    with self._lock:
+                if seen.swarm != self._swarm:
+                    continue
+                with self._lock:
+                    if seen.findings is not None:
                         self._picture.tell_findings(seen.robot, seen.findings, self._clock.now_ns())
-                if seen.swarm == self._swarm and seen.correlations is not None:
-                    with self._lock:
+                    if seen.correlations is not None:
                         self._picture.tell_correlations(seen.robot, seen.correlations)
-                if seen.swarm == self._swarm and seen.fusions is not None:
-                    with self._lock:
+                    if seen.fusions is not None:
                         self._picture.tell_fusions(seen.robot, seen.fusions)
             elif each.name.endswith(': station'):
                 self._work.routes.on_station({pair.key: pair.value for pair in each.values})
@@ -395,6 +398,13 @@ class SwarmObserver:
             if sender.swarm and sender.swarm == self._swarm:
                 now_ns = self._clock.now_ns()
                 self._picture.tell_measurement(sender.robot, message.subject, numbers, now_ns)
+
+    def _on_zone_view(self, sender: RobotNode, message: ZoneView) -> None:
+        stamp_ns = stamp_to_ns(message.header.stamp)
+        view = ReportedView(message.subject, tuple(message.zone), bytes(message.cells), stamp_ns)
+        with self._lock:
+            if sender.swarm and sender.swarm == self._swarm:
+                self._picture.tell_zone_view(sender.robot, view, self._clock.now_ns())
 
     def _on_worker(self, sender: RobotNode, message: WorkerState) -> None:
         place = _place(message)

@@ -32,7 +32,8 @@ from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
-from swarm_consensus.views.markers import Marker, Shape, markers
+from swarm_consensus.views.marker_values import Marker, Shape
+from swarm_consensus.views.markers import markers
 from swarm_consensus.views.settings import MARKERS_TOPIC, SITE_TOPIC, VIEW_PARAMETERS
 
 _TYPES = {
@@ -206,7 +207,8 @@ class ViewNode(ManagedNode):
         size = self._settings.values['size']
         assert isinstance(size, float)
         observer = self._observer
-        self._draw(markers(observer.look(), observer.places(), size, observer.moved()))
+        frame_id = str(self._settings.values['frame_id'])
+        self._draw(markers(observer.look(), observer.places(), size, observer.moved(), frame_id))
 
     def _draw(self, drawn: Sequence[Marker]) -> None:
         frame_id = str(self._settings.values['frame_id'])

@@ -197,13 +197,16 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
             cells['status'] = styled(status, color if each.at_one else 'red')
         rows.append(ListingRow(each.subject, {'subject': styled(each.subject, 'bold'), **cells}))
         subject: dict[str, Cell] = {'subject': each.subject if repeat else ''}
+        if each.zone and each.zone.unseen:
+            cells = subject | {'says': 'all cameras', 'answer': each.zone.unseen_text}
+            rows.append(ListingRow(f'{each.subject} unseen', cells, 'yellow'))
         if each.together:
             best = max(range(len(each.together)), key=each.together.__getitem__)
             cells = subject | _answer('beliefs together', each.labels[best], each.together[best])
             rows.append(ListingRow(f'{each.subject} together', cells))
         for belief in each.beliefs:
             cells = subject | _answer(belief.robot, belief.choice, belief.confidence)
-            if belief.measured:
+            if not belief.probabilities:
                 cells = subject | {'says': belief.robot, 'answer': belief.choice}
             cells['status'] = f'{belief.age_s:.0f} s old{", DISAGREES" if belief.apart else ""}'
             style = 'yellow' if belief.apart else '' if belief.fresh else 'dim'

@@ -82,7 +82,7 @@ def robot_row(robot: str) -> RobotRow:
 def subject(name: str, dissenter: str = '', **fields: Any) -> SubjectView:
     """Return a subject on which all robots but the last one have a belief."""
     beliefs = tuple(
-        BeliefRow(x, (), 'dog' if x == dissenter else 'cat', 0.9, 0.2, True, x == dissenter)
+        BeliefRow(x, (0.9, 0.1), 'dog' if x == dissenter else 'cat', 0.9, 0.2, True, x == dissenter)
         for x in ROBOTS[:-1]
     )
     answer = RobotDecision('robot_1', 'cat', 0.98, 1, 'committed', 'DECIDED', ('robot_1',), 0.4)

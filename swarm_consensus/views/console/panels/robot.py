@@ -85,7 +85,7 @@ class RobotPanel(Panel):
             {
                 'subject': subject.subject,
                 'choice': belief.choice,
-                'confidence': None if belief.measured else round(belief.confidence, 4),
+                'confidence': round(belief.confidence, 4) if belief.probabilities else None,
                 'age_s': round(belief.age_s, 1),
                 'fresh': belief.fresh,
                 'apart': belief.apart,

@@ -33,7 +33,7 @@ function age({ id, sure, evidence, known_s: known }, doubt) {
 }
 
 // Returns [what is seen, tone, robots] for each label, with the robots that disagree first.
-function groups({ sightings }, robots, isLive) {
+function groups({ sightings, unseen }, robots, isLive) {
   const byLabel = new Map();
   const isOld = (each) => !isLive || each.old_s != null;
   for (const each of sorted(sightings).filter((sighting) => !isOld(sighting))) {
@@ -43,7 +43,8 @@ function groups({ sightings }, robots, isLive) {
     .sort((a, b) => byName(b[1], a[1]) || b[2].length - a[2].length);
   const old = sorted(sightings).filter(isOld)
     .map(({ robot, label, old_s: seconds }) => [robot, isLive ? `${label}, ${duration(seconds)} ago` : label]);
-  const silent = sightings.length ? robots.filter((robot) => !sightings.some((each) => each.robot === robot)) : [];
+  // `unseen` is a text only for a zone, on which a robot need not report.
+  const silent = sightings.length && unseen == null ? robots.filter((robot) => !sightings.some((each) => each.robot === robot)) : [];
   return [fresh, [['earlier', 'unknown', old], ['no report', 'unknown', silent.map((robot) => [robot, ''])]].filter((group) => group[2].length)];
 }
 
@@ -75,6 +76,7 @@ function subjectCard(subject, robots, isLive) {
       doubt && subject.id && !subject.expired && [chip(doubt, 'unknown'), subject.status !== 'DECIDED' && statusChip(subject.status)],
       !subject.at_one && chip('robots have different answers', 'bad'),
     ], 'toolbar'),
+    isLive && subject.unseen && make('p', subject.unseen, 'answer-age muted'),
     seen(subject, robots, isLive),
   ], 'card answer-card', { 'data-key': subject.subject });
 }

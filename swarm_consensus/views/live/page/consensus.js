@@ -111,9 +111,9 @@ function bar(name, share, text, className = '') {
   ], `belief ${className}`);
 }
 
-function beliefBar({ robot, choice, confidence, apart, fresh, measured }) {
+function beliefBar({ robot, choice, confidence, apart, fresh, probabilities }) {
   const [remark, className] = apart ? [', disagrees', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
-  if (measured?.length) return [robot, undefined, choice + remark, className];
+  if (!probabilities.length) return [robot, undefined, choice + remark, className];
   return [robot, confidence, `${choice} ${confidenceText(confidence)}${remark}`, className];
 }
 

@@ -9,7 +9,7 @@ const LISTING_MS = 10_000;
 // A station logs each refused request, so the page gives up. The tab then stays under More.
 const FAILURES_MAX = 3;
 
-// Names of pages, and 'objects'. A feature stays in use until a reload, so that no tab disappears during an outage.
+// Names of pages, 'objects' and 'zones'. A feature stays in use until a reload, so that no tab disappears during an outage.
 const used = new Set(['consensus']);
 let isListing = false;
 
@@ -20,7 +20,7 @@ const hasAny = (counts = {}) => Object.values(counts).some(Boolean);
 export const hasWork = () => used.has('tasks') || used.has('missions');
 
 function publish() {
-  const isMapFirst = used.has('tasks') || used.has('objects') || (used.has('map') && !used.has('decisions'));
+  const isMapFirst = used.has('tasks') || used.has('objects') || used.has('zones') || (used.has('map') && !used.has('decisions'));
   byId('park').hidden = !used.has('tasks');
   setTabs(isMapFirst ? 'map' : 'answers', used);
 }
@@ -44,12 +44,14 @@ function detect() {
   const work = collection('work').get('');
   const tasks = swarm?.has_workers || hasAny(work?.tasks) || has('locations');
   const found = {
-    map: tasks || has('floor') || has('poses') || has('objects'),
+    map: tasks || has('floor') || has('poses') || has('objects') || has('zones'),
     tasks,
     missions: hasAny(work?.missions) || collection('fleet').get('')?.mission_names?.length,
     shift: tasks && (has('locations') || has('right_of_way') || has('floor')),
     decisions: has('subjects') || has('decisions') || has('objects'),
     objects: has('objects'),
+    zones: has('zones'),
+    answers: has('zones'),
     history: swarm && !swarm.in_process,
   };
   for (const [name, isUsed] of Object.entries(found)) if (isUsed) used.add(name);
@@ -61,5 +63,5 @@ function detect() {
 }
 
 export function startFeatures() {
-  watch(['swarm', 'work', 'fleet', 'locations', 'right_of_way', 'floor', 'poses', 'objects', 'subjects', 'decisions'], detect);
+  watch(['swarm', 'work', 'fleet', 'locations', 'right_of_way', 'floor', 'poses', 'objects', 'zones', 'subjects', 'decisions'], detect);
 }

@@ -1,4 +1,4 @@
-// The map: the floor plan with robots, routes, tasks, objects and radio links.
+// The map: the floor plan with robots, routes, tasks, objects, zones and radio links.
 
 import { address } from './address.js';
 import { mayChange, watchAccess, whyReadOnly } from './api.js';
@@ -8,7 +8,7 @@ import { locationButtons } from './location_forms.js';
 import { floorButton } from './map_floor_forms.js';
 import { coordinates, legendEntries, sceneTables, stylesOf, unplacedNote } from './map_legend.js';
 import { paintFrame } from './map_painter.js';
-import { buildScene } from './map_scene.js';
+import { buildScene, outdatedZone } from './map_scene.js';
 import { isSame, readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
 import { prose } from './prose.js';
@@ -190,9 +190,10 @@ class MapView {
   }
 
   #grow() {
-    const { robots, objects, locations, tasks, areas } = this.#scene;
+    const { robots, objects, locations, tasks, areas, zones } = this.#scene;
+    const outlines = zones.flatMap((zone) => zone.corners.map(([x, y]) => ({ x, y })));
     // A mistyped task far away must not shrink the floor plan to a dot.
-    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...locations, ...(this.#floor ? corners(this.#floor) : [...tasks, ...areas])]);
+    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...locations, ...(this.#floor ? corners(this.#floor) : [...tasks, ...areas, ...outlines])]);
   }
 
   #fit() {
@@ -352,11 +353,12 @@ export const createMap = (element, onAdd = null) => new MapView(element, onAdd);
 
 page('map', 'Map', (element) => {
   const map = createMap(element, addTaskAt);
-  const names = ['poses', 'routes', 'objects', 'locations', 'links', 'tasks', 'robots', 'activities', 'ways', 'areas'];
+  const names = ['poses', 'routes', 'objects', 'locations', 'links', 'tasks', 'robots', 'activities', 'ways', 'areas', 'zones'];
   let search;
   function show() {
     const shown = Object.fromEntries(names.map((name) => [name, collection(name)]));
     if (!connected) shown.poses = new Map([...shown.poses].map(([id, pose]) => [id, { ...pose, stale: true }]));
+    if (!connected) shown.zones = new Map([...shown.zones].map(([id, zone]) => [id, outdatedZone(zone)]));
     const { problem, tasks_left_out: leftOut } = collection('work').get('') ?? {};
     const notes = [
       ...collection('map').get('')?.notes ?? [],

@@ -12,10 +12,11 @@ const SWATCH = [32, 18];
 export const coordinates = ({ x, y }) => `x ${x.toFixed(1)} m, y ${y.toFixed(1)} m`;
 
 /** Return the keys of the legend's entries that a scene needs. */
-export function stylesOf({ robots, tasks, objects, locations, areas, lines, search }, showsAllLinks) {
+export function stylesOf({ robots, tasks, objects, locations, areas, zones, lines, search }, showsAllLinks) {
   const drawn = lines.filter(({ style }) => showsAllLinks || !LINES[style].sound);
-  const styles = new Set([robots, tasks, objects, locations, areas, drawn].flat().map(({ style }) => style));
+  const styles = new Set([robots, tasks, objects, locations, areas, zones, drawn].flat().map(({ style }) => style));
   if (objects.some(({ ellipse }) => ellipse)) styles.add('ellipse');
+  if (zones.some(({ unseen }) => unseen.length)) styles.add('unseen');
   if (search) styles.add('searched').add('unseen');
   return styles;
 }
@@ -57,10 +58,12 @@ function section(title, headings, items, cells) {
   return make('div', [table(`${title} on the map`, headings, rows), more], '', { 'data-key': title });
 }
 
-export function sceneTables({ robots, tasks, objects, locations, areas, lines }) {
+export function sceneTables({ robots, tasks, objects, locations, areas, zones, lines }) {
   const cells = (mark) => [link(mark.kind, mark.id), coordinates(mark), describe(mark)];
   const tables = [
     section('Robots', ['Robot', 'Position', 'State'], robots, cells),
+    section('Zones', ['Zone', 'Position', 'Answer', 'Remark'], zones, (mark) => (
+      [link(mark.kind, mark.id), coordinates(mark), mark.answer, mark.note])),
     section('Routes', ['Robot', 'Route', 'Held floor ends'], robots.filter(({ way }) => way), ({ id, way, ...mark }) => (
       [id, [way.text || way.state.replace('_', ' '), way.seconds > 0 && ` (${way.seconds} s)`, ' ', floorButton({ id, way, ...mark })], way.place])),
     section('Closed areas', ['Closed', 'From, to in m', 'Reason'], areas, (mark) => (

@@ -1,7 +1,7 @@
 // Paints one frame of the map.
 
 import { LabelSpace, distanceTo, nearestIn } from './map_labels.js';
-import { LINES, SYMBOLS, TURN, drawEllipse, drawFloor, drawLine, drawSymbol, isSame } from './map_symbols.js';
+import { LINES, SYMBOLS, TURN, drawEllipse, drawFloor, drawLine, drawSymbol, drawZone, isSame } from './map_symbols.js';
 
 const GRID_PX = 110;
 // Limits for the time that a frame takes. Zooming in shows the rest.
@@ -20,7 +20,7 @@ const LINE_PX = 15;
 const APART_PX = 10;
 const MOVES_PX = [0, 7, 20, 36, 56];
 const TEXT_MAX = 36;
-const LABEL_ORDER = ['adrift', 'manual', 'troubled', 'stale', 'held', 'working', 'idle', 'closed',
+const LABEL_ORDER = ['adrift', 'manual', 'troubled', 'stale', 'held', 'working', 'idle', 'present', 'unanswered', 'absent', 'closed',
   'decided', 'undecided', 'taken', 'charger', 'location', 'open'];
 
 function paintGrid(pen, theme, view) {
@@ -51,6 +51,16 @@ function paintSearch(pen, theme, view, { grid: { x, y, cell, columns, rows }, ..
   }
   drawFloor(pen, theme, 'unseen', boxes[1]);
   drawFloor(pen, theme, 'searched', boxes[2]);
+}
+
+function paintZone(pen, theme, view, { style, corners, unseen }) {
+  // Whole pixels leave no seams between the cells.
+  const corner = (x, y) => view.toScreen(x, y).map(Math.round);
+  const boxes = unseen.map(([x, y, farX, farY]) => {
+    const [[left, top], [right, bottom]] = [corner(x, farY), corner(farX, y)];
+    return [left, top, right - left, bottom - top];
+  });
+  drawZone(pen, theme, style, corners.map((each) => view.toScreen(...each)), boxes);
 }
 
 function paintObjectDetails(pen, theme, view, { mark, at }) {
@@ -163,12 +173,13 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
 export function paint(pen, theme, view, scene, { showsAllLinks, emphasized, covered }) {
   paintGrid(pen, theme, view);
   if (scene.search) paintSearch(pen, theme, view, scene.search);
+  for (const zone of scene.zones) paintZone(pen, theme, view, zone);
   const visible = (marks) => marks.map((mark) => ({ mark, at: view.toScreen(mark.x, mark.y) }))
     .filter(({ at }) => view.contains(at, SYMBOLS.idle.radius));
   const [tasks, objects, robots] = [scene.tasks, scene.objects, scene.robots].map(visible);
   const open = tasks.filter(({ mark }) => mark.style === 'open');
   const drawn = thinned(open);
-  const items = [...visible(scene.locations), ...visible(scene.areas), ...drawn,
+  const items = [...visible(scene.locations), ...visible(scene.areas), ...visible(scene.zones), ...drawn,
     ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
   const size = items.length * CROWDED_AREA > view.width * view.height ? 0.65 : 1;
   for (const item of items) item.radius = size * (SYMBOLS[item.mark.style].radius + (item.mark.yaw == null ? 0 : 5));

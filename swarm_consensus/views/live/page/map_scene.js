@@ -1,4 +1,4 @@
-// Turns collections into the marks and lines of the map. A mark is a robot, a task, an object, a location or an area.
+// Turns collections into the marks and lines of the map. A mark is a robot, a task, an object, a location, an area or a zone.
 
 import { confidenceText } from './format.js';
 
@@ -55,7 +55,18 @@ function areaMark([id, { edge, corners, why }]) {
   return { kind: 'area', id, x, y, edge, corners, style: 'closed', text: edge ? 'blocked' : id, note: why };
 }
 
-/** Return {robots, tasks, objects, locations, areas, lines, unplaced, search}; `unplaced` names robots without a position. */
+// Its kind is that of the sheet which a click opens.
+const zoneMark = ([id, zone]) => (
+  { ...zone, kind: 'subject', id, style: zone.answer === 'no answer' ? 'unanswered' : zone.answer, text: `${id}: ${zone.answer}` });
+
+/** Return a zone without its answer, and wholly unseen, for a page that gets no updates. */
+export function outdatedZone(zone) {
+  const [xs, ys] = [0, 1].map((axis) => zone.corners.map((corner) => corner[axis]));
+  const unseen = [[Math.min(...xs), Math.min(...ys), Math.max(...xs), Math.max(...ys)]];
+  return { ...zone, answer: 'no answer', note: 'not up to date', unseen };
+}
+
+/** Return {robots, tasks, objects, locations, areas, zones, lines, unplaced, search}; `unplaced` names robots without a position. */
 export function buildScene(given) {
   const [rows, routes, activities] = [given.robots, given.routes, given.activities].map(asMap);
   const tasks = placed(given.tasks).map(taskMark);
@@ -87,6 +98,7 @@ export function buildScene(given) {
   }
   for (const { x, y, to, holders } of tasks) if (to && holders.length) lines.push({ style: 'transport', points: [[x, y], to] });
   const locations = placed(given.locations).map(locationMark);
+  const zones = placed(given.zones).map(zoneMark);
   const unplaced = [...rows].filter(([id, row]) => !robots.has(id) && row.state !== 'left').map(([id]) => id);
-  return { robots: [...robots.values()], tasks, objects: placed(given.objects).map(objectMark), locations, areas, lines, unplaced, search: given.search };
+  return { robots: [...robots.values()], tasks, objects: placed(given.objects).map(objectMark), locations, areas, zones, lines, unplaced, search: given.search };
 }

@@ -31,6 +31,9 @@ export const SYMBOLS = {
   adrift: { title: 'Lost robot', radius: 11, color: 'bad', dash: [3, 3], sign: '×' },
   manual: { title: 'Robot driven by hand', radius: 11, color: 'map-object', filled: true, sign: 'M' },
   closed: { title: 'Closed floor', radius: 7, color: 'bad', square: true, filled: true, sign: '×' },
+  present: { title: 'Zone: present', radius: 8, color: 'bad', square: true, filled: true, sign: '!' },
+  absent: { title: 'Zone: absent', radius: 8, color: 'good', square: true, filled: true, sign: '0' },
+  unanswered: { title: 'Zone: no answer', radius: 8, color: 'warn', square: true, dash: [3, 3], sign: '?' },
   taken: { title: 'Assigned task', radius: 10, color: 'blue', diamond: true, filled: true },
   open: { title: 'Open task', radius: 7, color: 'faint', diamond: true },
   location: { title: 'Location', radius: 4, color: 'ink', square: true },
@@ -67,6 +70,23 @@ export function drawFloor(pen, theme, style, boxes) {
   pen.save();
   Object.assign(pen, style === 'unseen' ? { fillStyle: pen.createPattern(tile.canvas, 'repeat') } : { fillStyle: theme.good, globalAlpha: 0.18 });
   for (const box of boxes) pen.fillRect(...box);
+  pen.restore();
+}
+
+/** Draw a zone, given its corners and the boxes of its unseen cells. Only an answer fills it. */
+export function drawZone(pen, theme, style, corners, unseen) {
+  const { color, filled } = SYMBOLS[style];
+  const outline = new Path2D();
+  for (const corner of corners) outline.lineTo(...corner);
+  outline.closePath();
+  pen.save();
+  Object.assign(pen, { fillStyle: theme[color], strokeStyle: theme[color], lineWidth: 2, globalAlpha: 0.2 });
+  if (filled) pen.fill(outline);
+  pen.globalAlpha = 1;
+  pen.setLineDash(filled ? [] : [8, 5]);
+  pen.stroke(outline);
+  pen.clip(outline);
+  drawFloor(pen, theme, 'unseen', unseen);
   pen.restore();
 }
 
