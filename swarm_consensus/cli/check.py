@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
+from functools import partial
 import os
 from pathlib import Path
 import sys
@@ -25,6 +27,14 @@ from swarm_consensus.core.settings.schema import schemas
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_checks import file_warning, mistaken_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.features.fleet.site.checks import site_settings
+from swarm_consensus.features.fleet.site.zones import (
+    NOT_SURVEYED,
+    FileZone,
+    coverage_summary,
+    file_zones,
+    zone_summary,
+)
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.airtime_estimate import estimate_airtime
 from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
@@ -51,7 +61,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--running',
         action='store_true',
         help='compare the policies with those in force, even if no robot runs on this machine; '
-        'exit with 1 unless they are the same',
+        'exit with 1 unless they are the same. Also report what fixed cameras see of each zone',
     )
     parser.add_argument(
         '--as',
@@ -94,6 +104,12 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     for line in (*_summary(swarm, specs), *(f'  {told}' for told in models.told)):
         print(line)
+    local = robot_running_here(swarm)
+    zones = file_zones(swarm)
+    for line in _zone_lines(swarm, zones):
+        print(f'  {line}')
+    if zones and not (arguments.running or local):
+        print(f'  {NOT_SURVEYED}')
     airtime = estimate_airtime(swarm)
     if len(swarm.robots) > 1:
         print(f'  {airtime.summary()}')
@@ -109,13 +125,31 @@ def run(arguments: argparse.Namespace) -> int:
         for spec in specs:
             print()
             print(_node(spec), end='')
-    local = robot_running_here(swarm)
+    survey = partial(_print_coverage, zones)
     if arguments.running:
-        return compare_with_running(swarm, arguments.robot or local, arguments.key_name)
+        return compare_with_running(swarm, arguments.robot or local, arguments.key_name, survey)
     if local and swarm.subjects:
         # A difference is only a warning, since a file is checked before it is applied.
-        compare_with_running(swarm, local, arguments.key_name)
+        compare_with_running(swarm, local, arguments.key_name, survey)
     return 0
+
+
+def _zone_lines(swarm: Swarm, zones: Sequence[FileZone]) -> list[str]:
+    site = site_settings(swarm).load() if zones else None
+    return [line for zone in zones for line in zone_summary(zone, site.floor if site else None)]
+
+
+def _print_coverage(zones: Sequence[FileZone], domains: Sequence[int | None]) -> None:
+    """Print what the running fixed cameras see of each zone."""
+    if not zones:
+        return
+    # Imported late, since it needs ROS.
+    from swarm_consensus.features.fleet.site.cli.cameras import survey_cameras
+
+    survey = survey_cameras(zones, domains)
+    for zone in zones:
+        for line in coverage_summary(zone, survey):
+            print(f'  {line}')
 
 
 def _shown(swarm: Swarm, problem: Problem) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Callable, Sequence
 import sys
 from typing import Any
 
@@ -24,12 +25,15 @@ def robot_running_here(swarm: Swarm) -> str | None:
     return None
 
 
-def compare_with_running(swarm: Swarm, robot: str | None, station: str) -> int:
+def compare_with_running(
+    swarm: Swarm, robot: str | None, station: str, then: Callable[[Sequence[int | None]], None]
+) -> int:
     """
     Print where the file differs from a robot; return 0 only if it is known not to differ.
 
     :param robot: None asks any.
     :param station: name of the station's key; '' if this machine has only one.
+    :param then: gets the robots' domains afterwards, so that it needs no station of its own.
     """
 
     async def compare(client: Any) -> int:
@@ -44,7 +48,12 @@ def compare_with_running(swarm: Swarm, robot: str | None, station: str) -> int:
             print(escaped(f'  its policies are in force on {listing.robot}'))
         return 1 if warnings else 0
 
+    def examine(reaching: argparse.Namespace) -> int:
+        code = ask(reaching, compare)
+        then(reaching.domains)
+        return code
+
     arguments = argparse.Namespace(
         swarm_file=swarm.file, station=station, robot=robot, namespace=None, timeout=TIMEOUT_S
     )
-    return run_with_file(lambda reaching: ask(reaching, compare), arguments)
+    return run_with_file(examine, arguments)

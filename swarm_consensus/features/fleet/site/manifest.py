@@ -17,7 +17,7 @@ MANIFEST = Manifest(
         title='Site',
         exports=('client:SiteLocations', 'locations:Location'),
     ),
-    verbs=(Verb('site', 'cli'),),
+    verbs=(Verb('site', 'cli.site'),),
     schema='checks:SCHEMA',
     names=(
         service(
