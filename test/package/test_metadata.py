@@ -319,8 +319,9 @@ def test_imports_of_tests_and_figures_are_declared_requirements(
     local.add('ament_index_python')  # comes with rclpy
     local.add('rosidl_parser')  # comes with the generated messages
     local.add('orders_client')  # test_http_failover.py generates it
-    # export_hub_models.py and export_gguf.py run in environments that their tests create.
+    # The scripts test/support/export_*.py run in environments that their tests create.
     local |= {'gguf', 'huggingface_hub', 'safetensors', 'skimage', 'timm', 'torch', 'transformers'}
+    local |= {'optimum', 'rfdetr', 'torchvision', 'ultralytics'}
     if 'pytest-xdist' in declared:
         local.add('xdist')
     missing = {

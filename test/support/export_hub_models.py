@@ -1,27 +1,19 @@
 """
-Exports Hugging Face models to ONNX and records reference results from their own libraries.
+Exports trained models from Hugging Face; see export_common.py.
 
-test_hub_models.py runs it in an environment with PyTorch: `python export_hub_models.py DIRECTORY`.
-Each model gets a subdirectory with model.onnx, the hub's JSON files unchanged, and expected.json.
+Each model has the hub's JSON files beside it, unchanged.
 """
 
 from __future__ import annotations
 
-import json
 from pathlib import Path
 import shutil
-import sys
 
+import export_common as common
 from huggingface_hub import hf_hub_download
-from PIL import Image
-import skimage
 import timm
 import torch
 import transformers
-
-# Photos that ship with scikit-image, in three different aspect ratios.
-PHOTOS = ('astronaut.png', 'chelsea.png', 'coffee.png', 'motorcycle_left.png', 'rocket.jpg')
-SCORE_MIN = 0.2
 
 
 class Outputs(torch.nn.Module):
@@ -36,8 +28,7 @@ class Outputs(torch.nn.Module):
         return tuple(outputs[name] for name in self.names)
 
 
-def export(model, name, directory, outputs, files, expected, **options):
-    directory.mkdir()
+def write_model(model, name, directory, outputs, files, **options):
     torch.onnx.export(
         model.eval(),
         (torch.zeros(1, 3, 224, 224),),
@@ -50,22 +41,28 @@ def export(model, name, directory, outputs, files, expected, **options):
     )
     for file in files:
         shutil.copyfile(hf_hub_download(name, file), directory / file)
-    (directory / 'expected.json').write_text(json.dumps(expected))
+
+
+def labels_of(model):
+    return [label for _, label in sorted(model.config.id2label.items())]
 
 
 def detr(directory, photos):
     name, outputs = 'facebook/detr-resnet-50', ['logits', 'pred_boxes']
     model = transformers.AutoModelForObjectDetection.from_pretrained(name).eval()
     processor = transformers.AutoImageProcessor.from_pretrained(name)
+    labels = labels_of(model)
     expected = {}
     for file, photo in photos.items():
         result = model(**processor(photo, return_tensors='pt'))
-        (found,) = processor.post_process_object_detection(result, SCORE_MIN, [photo.size[::-1]])
-        rows = zip(*(found[key].tolist() for key in ('labels', 'scores', 'boxes')), strict=True)
-        expected[file] = [(model.config.id2label[label], score, box) for label, score, box in rows]
+        (found,) = processor.post_process_object_detection(
+            result, common.SCORE_MIN, [photo.size[::-1]]
+        )
+        expected[file] = common.detections(labels, found['labels'], found['scores'], found['boxes'])
     files = ['config.json', 'preprocessor_config.json']
     free = {'pixel_values': {2: 'height', 3: 'width'}}
-    export(Outputs(model, outputs), name, directory, outputs, files, expected, dynamic_axes=free)
+    write_model(Outputs(model, outputs), name, directory, outputs, files, dynamic_axes=free)
+    common.write_expected(directory, 'transformers', labels, expected)
 
 
 def timm_resnet(directory, photos):
@@ -75,10 +72,12 @@ def timm_resnet(directory, photos):
     expected = {
         file: model(transform(photo)[None]).softmax(1)[0].tolist() for file, photo in photos.items()
     }
-    export(model, name, directory, ['logits'], ['config.json'], expected)
+    write_model(model, name, directory, ['logits'], ['config.json'])
     # timm keeps ImageNet's labels in its package. The list has `crane` and `maillot` twice.
     synonyms = timm.data.ImageNetInfo().label_descriptions()
-    (directory / 'labels.txt').write_text('\n'.join(each.split(',')[0] for each in synonyms))
+    labels = [each.split(',')[0] for each in synonyms]
+    (directory / 'labels.txt').write_text('\n'.join(labels))
+    common.write_expected(directory, 'timm', labels, expected)
 
 
 def transformers_resnet(directory, photos):
@@ -90,18 +89,16 @@ def transformers_resnet(directory, photos):
         for file, photo in photos.items()
     }
     files = ['config.json', 'preprocessor_config.json']
-    export(Outputs(model, ['logits']), name, directory, ['logits'], files, expected)
+    write_model(Outputs(model, ['logits']), name, directory, ['logits'], files)
+    common.write_expected(directory, 'transformers', labels_of(model), expected)
 
 
-def main(directory: Path) -> None:
-    photos = {}
-    for file in PHOTOS:
-        shutil.copyfile(Path(skimage.__file__).parent / 'data' / file, directory / file)
-        photos[file] = Image.open(directory / file).convert('RGB')
-    with torch.no_grad():
-        for each in (detr, timm_resnet, transformers_resnet):
-            each(directory / each.__name__, photos)
+FAMILIES = {each.__name__: each for each in (detr, timm_resnet, transformers_resnet)}
+
+
+def export(directory: Path, family: str, classes: int, variant: str, photos) -> None:
+    FAMILIES[family](directory, photos)
 
 
 if __name__ == '__main__':
-    main(Path(sys.argv[1]))
+    common.main(export)
