@@ -52,6 +52,7 @@ EXECUTABLES = [
     'measurement_node = swarm_consensus.features.measurements.node:main',
     'nav_worker = swarm_consensus.features.fleet.tasks.worker.nav_worker:main',
     'route_driver = swarm_consensus.features.fleet.routes.driver_node.node:main',
+    'rule_topics = swarm_consensus.features.stop.node.rule_topics:main',
     'sim_node = swarm_consensus.simulation.node.sim_node:main',
     'station_node = swarm_consensus.features.admin.stations.node.station_node:main',
     'swarm = swarm_consensus.cli.main:main',

@@ -61,8 +61,9 @@ MODEL_PX = 640
 BY_HAND = 'the best rule by hand'
 
 ROBOTS = 20
+# inference_node repeats an unchanged view at about this rate.
 CAMERA_HZ = 4
-STEADY_S = 10
+STEADY_S = 5
 
 
 def rows() -> list[dict[str, Any]]:
@@ -171,42 +172,44 @@ def _has_box(projection: Floats, listed: list[list[float]]) -> Floats:
 
 
 def _airtime_rows() -> Iterator[dict[str, Any]]:
-    idle = _airtime({'unused': 'labels: [a, b]'}, 0)
-    plain = _airtime(dict.fromkeys(('a', 'b'), 'detect: person'), 2) - idle
-    zones = {
-        f'zone_{n}': f'detect: person, zone: [[{n}, 0], [{n + 3}, 0], [{n + 3}, 2], [{n}, 2]]'
-        for n in range(ROBOTS)
-    }
-    for seen in (0, 1, 2):
-        yield row(
-            f'airtime above idle, {ROBOTS} robots that each see {seen} of {ROBOTS} zones',
-            _airtime(zones, seen) - idle,
-            '%',
-            goal=plain,
-            peer='two subjects without a zone',
-            peer_value=plain,
-        )
+    for level in ('fused', 'committed'):
+        keys = f'detect: person, level: {level}'
+        plain = _airtime(dict.fromkeys(('a', 'b'), keys), 2)
+        zones = {
+            f'zone_{n}': f'{keys}, zone: [[{n}, 0], [{n + 3}, 0], [{n + 3}, 2], [{n}, 2]]'
+            for n in range(ROBOTS)
+        }
+        for seen in (1, 2):
+            yield row(
+                f'airtime at {level}, {ROBOTS} robots that each see {seen} of {ROBOTS} zones',
+                _airtime(zones, seen),
+                '%',
+                goal=plain,
+                peer='two subjects without a zone',
+                peer_value=plain,
+            )
 
 
 def _airtime(subjects: Mapping[str, str], seen: int) -> float:
     """Return the airtime in %, if each robot sees that so many of the subjects are absent."""
-    text = f'swarm: s\nrobots: {ROBOTS}\nsubjects:\n'
+    text = f'swarm: s\nrobots: {ROBOTS}\ninference: [{{model: detector.onnx}}]\nsubjects:\n'
     text += ''.join(f'  {name}: {{{keys}}}\n' for name, keys in subjects.items())
-    text += 'inference: [{model: detector.onnx}]\n' if 'detect' in text else ''
     settings = settings_of(parse_swarm(text, 'swarm.yaml', robots=()))
     swarm = InProcessSwarm(settings, slot_ns=0)
     access_point = AccessPoint(Random(1))
     swarm.radio.access_point = access_point
-    swarm.run(5.0)
-    policies = [each for each in settings[0].config.policies if each.name != 'unused']
+    swarm.run(3.0)
+    policies = settings[0].config.policies
     busy_ns = []
-    for _ in range((3 + STEADY_S) * CAMERA_HZ):
+    for step in range((2 + STEADY_S) * CAMERA_HZ):
         busy_ns.append(access_point.busy_ns)
         for number, robot in enumerate(swarm.robots):
             for place, policy in enumerate(policies):
                 belief = BeliefSeen(policy.name, 0, steady_belief(0.0, SIGHTING_SCORE), 0)
                 if policy.zone:
                     log_odds = MISS_LOG_ODDS if (place - number) % ROBOTS < seen else 0.0
+                    if not log_odds and step % CAMERA_HZ:
+                        continue
                     cells = encode_cells(np.full(policy.cells, log_odds))
                     belief = zone_belief(policy.name, policy.zone, cells, 0)
                 swarm.put(robot, belief)

@@ -39,6 +39,7 @@ consensus:
 #inference:
 #  - subject: sign
 #    model: models/sign.onnx            # relative to this file, or package://my_package/...
+#    normalisation: imagenet           # the pixels of its training
 #    topic: camera/image_raw            # /scout/camera/image_raw, /carrier/camera/image_raw
 #    rate_max: 5 Hz
 

@@ -16,7 +16,7 @@ import zlib
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.geometry.types import Point3
-from swarm_consensus.features.fleet.site.locations import ZONE_FRAME
+from swarm_consensus.core.decide.values.zones import ZONE_FRAME
 from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.marker_values import Marker, MarkerColor, Shape
 from swarm_consensus.views.numbers import INTERVAL

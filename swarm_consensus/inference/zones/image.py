@@ -9,7 +9,7 @@ import numpy as np
 
 from swarm_consensus.core.base.geometry.rigid import Floats, Transform
 from swarm_consensus.inference.places.camera import Camera
-from swarm_consensus.inference.zones.sight import RANGE_MAX_M, Walls, nearest_hits_m
+from swarm_consensus.inference.zones.sight import RANGE_MAX_M, Flags, Walls, nearest_hits_m
 
 # The least errors of a pose: that of a measured mount, and that of a localized robot.
 FIXED_DEVIATIONS = (0.02, 0.005)
@@ -114,6 +114,6 @@ def box_places(image: PosedImage, heights_m: Mapping[str, float]) -> Floats:
     return np.asarray(image.eye + (distances_m + _HALF_DEPTH_M)[..., None] * directions[:, None])
 
 
-def _is_at_edge(pixels: Floats, image: PosedImage) -> Floats:
+def _is_at_edge(pixels: Floats, image: PosedImage) -> Flags:
     """Return which pixels [n, 2] lie on the border of the image, at which a box is clipped."""
     return np.asarray((np.abs(np.tile(pixels, 2) - image.region) <= _AT_EDGE_PX).any(axis=1))

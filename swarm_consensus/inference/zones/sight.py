@@ -73,7 +73,8 @@ class Walls:
         columns = indices[..., 0].clip(0, cells.shape[1] - 1)
         rows = indices[..., 1].clip(0, cells.shape[0] - 1)
         is_inside = (columns == indices[..., 0]) & (rows == indices[..., 1])
-        return np.where(is_inside, cells[rows.astype(np.intp), columns.astype(np.intp)], outside)
+        found = cells[rows.astype(np.intp), columns.astype(np.intp)]
+        return np.asarray(np.where(is_inside, found, outside))
 
 
 def polar(eye: Floats, points: Floats) -> tuple[Floats, Floats]:

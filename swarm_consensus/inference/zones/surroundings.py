@@ -14,12 +14,11 @@ from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.geometry.transforms import NoTransformError, TransformBuffer
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.decide.values.zones import ZONE_FRAME
 from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.inference.zones.image import FIXED_DEVIATIONS, MOVING_DEVIATIONS, PosedImage
 from swarm_consensus.inference.zones.sight import Walls
 
-# The frame of all zones (REP 105).
-MAP_FRAME = 'map'
 # A scan counts for an image that is at most this much older or newer.
 SCAN_APART_NS = 500 * MILLISECOND
 # A few seconds of a fast lidar, since a slow model finishes long after its image.
@@ -55,7 +54,7 @@ class Scan:
     read: Callable[[], Floats]
 
 
-class Surroundings:
+class CameraSurroundings:
     """
     What a robot knows about its camera and the place around it.
 
@@ -97,11 +96,11 @@ class Surroundings:
         """
         frame = image.frame.lstrip('/')
         camera = self._camera_of(frame, image.size)
-        to_map = self.transforms.lookup(MAP_FRAME, frame, image.stamp_ns)
+        to_map = self.transforms.lookup(ZONE_FRAME, frame, image.stamp_ns)
         if to_map.translation[2] <= 0.0:
             raise PerceptionError(
                 'bad_camera_pose',
-                f'{frame} is not above the floor of {MAP_FRAME}: give its transform its height',
+                f'{frame} is not above the floor of {ZONE_FRAME}: give its transform its height',
             )
         is_fixed = self.transforms.newest_ns(self.transforms.path_to_root(frame)) is None
         hits = self._hits(image.stamp_ns)
@@ -144,7 +143,7 @@ class Surroundings:
         for scan in sorted(near, key=lambda scan: abs(scan.stamp_ns - stamp_ns)):
             # The newest scan may be ahead of the transforms.
             with suppress(NoTransformError):
-                to_map = self.transforms.lookup(MAP_FRAME, scan.frame, scan.stamp_ns)
+                to_map = self.transforms.lookup(ZONE_FRAME, scan.frame, scan.stamp_ns)
                 return to_map.apply(scan.read())[:, :2]
         return None
 

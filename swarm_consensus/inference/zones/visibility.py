@@ -41,7 +41,7 @@ def visibility(
     range_m = min(RANGE_MAX_M, height_m * focal_px / OBJECT_PX_MIN)
     deviations_m = image.deviation_at_m(distances_m)
     slant_m = np.hypot(distances_m, image.to_map.translation[2])
-    result = np.clip((range_m - slant_m) / (_FADING_SHARE * range_m), 0.0, 1.0)
+    result: Floats = np.clip((range_m - slant_m) / (_FADING_SHARE * range_m), 0.0, 1.0)
     result *= np.interp(deviations_m, _PLACE_DEVIATIONS_M, (1.0, 0.0))
     near = np.flatnonzero(result)
     if not len(near):
@@ -61,7 +61,7 @@ def visibility(
     if len(near):
         result[near] *= _uncovered(image, shifted, height_m, boxes, boxes_m)
         result[near[_is_blocked(image, points[near], shifted)]] = 0.0
-    return np.asarray(result)
+    return result
 
 
 def _pixels(image: PosedImage, points: Floats, height_m: float) -> Floats:

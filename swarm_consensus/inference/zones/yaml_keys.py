@@ -26,7 +26,7 @@ def flat_corners(tree: Tree, path: str, state: ReadingState) -> Tree:
     corners = tree.items if isinstance(tree, YamlList) else ()
     pairs = [x.items for x in corners if isinstance(x, YamlList) and len(x.items) == 2]
     numbers = tuple(number for pair in pairs for number in pair if isinstance(number, Text))
-    if not corners or len(numbers) != 2 * len(corners):
+    if not isinstance(tree, YamlList) or len(numbers) != 2 * len(corners):
         state.note(tree.line, f'{path} must be a list of corners, as in [[4, 1], [7, 1], [7, 3]]')
         numbers = ()
     return YamlList(numbers, tree.line)

@@ -63,7 +63,8 @@ class Room:
 
     def __init__(self, walls: Floats) -> None:
         self.walls = walls
-        cells, cell_m = grid_of_walls(map(tuple, walls.tolist()), (0.0, 0.0, *ROOM_M), 0.05)
+        width_m, height_m = ROOM_M
+        cells, cell_m = grid_of_walls(walls.tolist(), (0.0, 0.0, width_m, height_m), 0.05)
         self.map = Walls(cells == OCCUPIED, cell_m, (0.0, 0.0, 0.0))
 
     def free_share(self, eye: Floats, points: Floats) -> Floats:
@@ -143,7 +144,8 @@ class SimulatedCamera:
     @property
     def pose(self) -> Transform:
         """Return the true pose."""
-        return camera_pose(*self.body.place, self.height_m, self.body.heading, self.tilt)
+        x_m, y_m = self.body.place
+        return camera_pose(x_m, y_m, self.height_m, self.body.heading, self.tilt)
 
     def image(self, room: Room, people: Floats, random: Random, now_s: float) -> PosedImage:
         """Return what the robot knows about an image of people at these places [n, 2]."""

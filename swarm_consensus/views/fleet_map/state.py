@@ -13,7 +13,7 @@ import threading
 
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.fleet.site.locations import ZONE_FRAME
+from swarm_consensus.core.decide.values.zones import ZONE_FRAME
 from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.fleet_map.items import link_qualities, object_item, zone_item
 from swarm_consensus.views.values import SwarmView

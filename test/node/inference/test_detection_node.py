@@ -81,11 +81,9 @@ def test_inference_node_publishes_detections_for_images(ros_environment, process
     assert 'a box lies outside the image' in status.message
 
 
-def test_detector_filters_classes_and_warns_of_guessed_settings_and_fallback(
-    ros_environment, processes, tmp_path
-):
-    """Only the wanted label is published, and the diagnostics have both warnings."""
-    logits = np.full((1, 20, 3), -5.0, np.float32)
+def test_detector_filters_classes_and_warns_of_a_fallback(ros_environment, processes, tmp_path):
+    """Only the wanted label is published, and the diagnostics have the warning."""
+    logits = np.full((1, 20, 3), -5.5, np.float32)
     logits[0, 0, 0] = logits[0, 1, 1] = 2.0
     boxes = np.tile(np.float32([0.5, 0.5, 0.2, 0.2]), (1, 20, 1))
     model = answering_model(tmp_path / 'm.onnx', [1, 3, 32, 32], {'dets': boxes, 'labels': logits})
@@ -95,7 +93,7 @@ def test_detector_filters_classes_and_warns_of_guessed_settings_and_fallback(
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
         detections = probe.collect(Detection2DArray, 'detections')
         diagnostics = probe.collect(DiagnosticArray, '/diagnostics')
-        node.wait_for_output('score format guessed')
+        node.wait_for_output('detr, 2 labels')
 
         def warnings() -> list[str]:
             statuses = [message.status[0] for message in diagnostics]
@@ -103,7 +101,7 @@ def test_detector_filters_classes_and_warns_of_guessed_settings_and_fallback(
 
         def seen() -> bool:
             camera.publish(picture())
-            return bool(detections and any('activation: sigmoid' in each for each in warnings()))
+            return bool(detections and any('running on CPU' in each for each in warnings()))
 
         probe.wait_for(seen)
     assert [each.results[0].hypothesis.class_id for each in detections[0].detections] == ['cone']

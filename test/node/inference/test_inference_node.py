@@ -15,6 +15,7 @@ import time
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from lifecycle_msgs.msg import Transition
 import numpy as np
+from onnx import helper
 from PIL import Image as Pillow
 import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
@@ -24,7 +25,13 @@ from swarm_testing.fake_gpu import PROVIDERS, FakeGpu
 from swarm_testing.finding_codes import produces
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.onnx_models import linear_model, mean_colour_model, passing_model
+from swarm_testing.onnx_models import (
+    linear_model,
+    mean_colour_model,
+    passing_model,
+    save_model,
+    value,
+)
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.seeds import rest_in_soak
@@ -90,6 +97,14 @@ def model(tmp_path) -> Path:
 def passing(tmp_path) -> Path:
     """A model that outputs its three inputs unchanged."""
     return passing_model(tmp_path / 'passing.onnx', [1, 3])
+
+
+@pytest.fixture
+def shares(tmp_path) -> Path:
+    """A model that divides its three inputs by their sum."""
+    nodes = [helper.make_node('ReduceSum', ['x'], ['sum'])]
+    nodes.append(helper.make_node('Div', ['x', 'sum'], ['y']))
+    return save_model(tmp_path / 'shares.onnx', nodes, [value('x', [1, 3])], [value('y', [1, 3])])
 
 
 @pytest.fixture
@@ -177,11 +192,10 @@ def test_image_yields_a_belief_with_correct_log_likelihoods(processes, probe, mo
     assert [each.sequence for each in sensor.beliefs] == [*range(1, len(sensor.beliefs) + 1)]
 
 
-def test_single_output_yields_a_belief_and_the_log_names_the_assumption(processes, probe, tmp_path):
+def test_single_output_yields_a_belief(processes, probe, tmp_path):
     path = linear_model(tmp_path / 'door.onnx', [1, 3, 1, 1], np.float32([[3], [-3], [0]]))
-    node = start(processes, model=str(path), labels=['closed', 'open'])
+    node = start(processes, model=str(path), labels=['closed', 'open'], output_kind='logits')
     node.wait_for_output(READY)
-    assert 'nothing states its normalisation' in node.output
     sensor = Sensor(probe, Image)
     sensor.ready()
     belief = sensor.answer(image(solid(255, 0, 0)))
@@ -233,10 +247,10 @@ def test_laser_scan_yields_a_belief(processes, probe, passing):
     assert np.allclose(belief.log_likelihood, log_softmax([4.0, 4.0, 2.0]), atol=1e-5)
 
 
-def test_tensor_input_yields_a_prior_corrected_belief_without_labels(processes, probe, passing):
+def test_tensor_input_yields_a_prior_corrected_belief_without_labels(processes, probe, shares):
     start(
         processes,
-        model=str(passing),
+        model=str(shares),
         input='tensor',
         topic='features',
         prior=[0.5, 0.25, 0.25],
@@ -244,7 +258,7 @@ def test_tensor_input_yields_a_prior_corrected_belief_without_labels(processes, 
         send_labels=False,
     ).wait_for_output(READY)
     sensor = Sensor(probe, Float32MultiArray, 'features')
-    sensor.ready()
+    sensor.ready(Float32MultiArray(data=[0.5, 0.5, 0.0]))
     message = Float32MultiArray(data=[9.0, 0.5, 0.3, 0.2])
     message.layout.data_offset = 1
     belief = sensor.answer(message)
@@ -412,9 +426,9 @@ def test_malformed_frames_are_dropped_and_counted(processes, probe, model):
     assert node.alive
 
 
-def test_wrong_output_kind_is_reported(processes, probe, passing):
+def test_wrong_output_kind_is_reported(processes, probe, shares):
     node = start(
-        processes, model=str(passing), input='tensor', topic='features', output_kind='probabilities'
+        processes, model=str(shares), input='tensor', topic='features', output_kind='probabilities'
     )
     node.wait_for_output(READY)
     sensor = Sensor(probe, Float32MultiArray, 'features')

@@ -66,7 +66,7 @@ def linear_model(
     ]
     if softmax:
         nodes.append(helper.make_node('Softmax', ['logits'], ['y'], axis=-1))
-    return save_model(
+    save_model(
         path,
         nodes,
         [value('x', shape, kind)],
@@ -76,6 +76,7 @@ def linear_model(
             numpy_helper.from_array(np.array([1, weights.shape[0]], np.int64), 'flat_shape'),
         ],
     )
+    return with_properties(path, UNIT_PIXELS)
 
 
 def passing_model(path: Path, shape: Sequence[Axis], kind: int = TensorProto.FLOAT) -> Path:

@@ -22,6 +22,8 @@ from swarm_consensus.core.radio.wire.hashes import labels_hash
 
 # The labels of a subject with `detect`. `fusion: any` takes the second for the sighting.
 PRESENCE_LABELS = ('absent', 'present')
+# The frame of all zones (REP 105).
+ZONE_FRAME = 'map'
 CORNERS_MAX = 64
 COORDINATE_MAX_M = 1e7
 # Visibility is tested at points this far apart, so that no person fits between them.

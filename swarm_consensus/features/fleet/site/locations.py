@@ -14,8 +14,6 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.features.fleet.site.shape import RobotShape
 
-# The frame of the corners of a subject's `zone`.
-ZONE_FRAME = 'map'
 NO_SITE = 'swarm.yaml has no `site`'
 # An error message repeats at most this many characters of a name.
 NAME_SHOWN_MAX = 80

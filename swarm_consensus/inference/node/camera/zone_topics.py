@@ -45,7 +45,7 @@ from swarm_consensus.inference.node.validation import heights_from
 from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.inference.zones.camera import ZoneCamera
 from swarm_consensus.inference.zones.sight import Walls
-from swarm_consensus.inference.zones.surroundings import DetectedImage, Scan, Surroundings
+from swarm_consensus.inference.zones.surroundings import CameraSurroundings, DetectedImage, Scan
 from swarm_consensus.inference.zones.yaml_keys import parse_polygons
 from swarm_consensus.msg import ZoneView
 
@@ -76,7 +76,7 @@ class ZoneTopics:
         self._zones = parse_polygons(values['zones'], 'zones')
         self.camera = ZoneCamera(self._zones, grouped(values['detect']), heights_from(values))
         camera_topic = camera_info_topic(values)
-        self._surroundings = Surroundings(node.resolve_topic_name(camera_topic))
+        self._surroundings = CameraSurroundings(node.resolve_topic_name(camera_topic))
         self._wait_ns = round(values['places_wait'] * SECOND)
         # Each image with the hash of its model, and the time of its arrival.
         self._waiting: deque[tuple[DetectedImage, str, int]] = deque()

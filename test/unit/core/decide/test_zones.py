@@ -116,14 +116,10 @@ def test_answer_follows_what_the_robots_see_together(keys):
 def test_robot_says_nothing_about_a_zone_that_it_does_not_see():
     robots = Robots()
 
-    def heard():
-        subjects = robots.swarm.world.runtime('robot_3')._core.coordinator.subjects
-        return list(subjects.beliefs('z', robots.swarm.world.now_ns))
-
-    robots.show(1, EMPTY, NOTHING)
-    assert heard() == ['robot_1']
-    robots.show(4, NOTHING, NOTHING)
-    assert heard() == []
+    robots.show(2, NOTHING, NOTHING)
+    assert robots.last is None
+    assert robots.show(0.5, EMPTY, NOTHING) == 'absent'
+    assert robots.last.voters == ('robot_1',)
 
 
 def test_evidence_without_the_subjects_zone_does_not_count():

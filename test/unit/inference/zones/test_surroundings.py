@@ -8,7 +8,7 @@ import pytest
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.inference.zones.image import FIXED_DEVIATIONS, MOVING_DEVIATIONS
-from swarm_consensus.inference.zones.surroundings import DetectedImage, Scan, Surroundings
+from swarm_consensus.inference.zones.surroundings import CameraSurroundings, DetectedImage, Scan
 from swarm_consensus.simulation.zones.scene import CAMERA
 
 UPRIGHT = (0.0, 0.0, 0.0, 1.0)
@@ -20,7 +20,7 @@ def image(size=(640, 480), frame='camera'):
 
 
 def surroundings(*, is_fixed, height_m=1.0):
-    known = Surroundings('/camera_info')
+    known = CameraSurroundings('/camera_info')
     known.set_camera('camera', CAMERA)
     known.transforms.add('base', 'camera', 0, (0.0, 0.0, height_m), UPRIGHT, static=True)
     for stamp_ns in (0, SECOND):

@@ -41,7 +41,6 @@ def test_zone_needs_one_robot_and_no_majority():
     ('keys', 'said'),
     [
         ('zone: [4, 1, 7, 1, 7, 3]', 'must be a list of corners'),
-        ('zone: []', 'must be a list of corners'),
         ('zone: kitchen', 'must be a list of corners'),
         ('zone: [[4, 1, 0], [7, 1, 0], [7, 3, 0]]', 'must be a list of corners'),
         ('zone: [[4, 1], [7, 1]]', 'needs at least 3'),

@@ -7,7 +7,7 @@ from PIL import Image
 import pytest
 from rclpy.serialization import serialize_message
 from swarm_testing.calibration import LABELS, SWARM, gaussian_examples, target_in
-from swarm_testing.onnx_models import UNIT_PIXELS, linear_model, with_properties
+from swarm_testing.onnx_models import linear_model
 from swarm_testing.readme import readme_command
 
 from swarm_consensus.cli._support.recorded_beliefs import BELIEF_TYPE
@@ -41,7 +41,7 @@ def with_model_keys(*keys):
 )
 def test_images_are_cropped_and_wrong_preprocessing_is_corrected(key, is_wrong, capsys):
     FILE.write_text(with_model_keys(key))
-    with_properties(linear_model(Path('model.onnx'), [1, 3, 1, 1], 10 * np.eye(3)), UNIT_PIXELS)
+    linear_model(Path('model.onnx'), [1, 3, 1, 1], 10 * np.eye(3))
     for index, label in enumerate(LABELS):
         Path('photos', label).mkdir(parents=True)
         for number in range(20):

@@ -15,13 +15,13 @@ from swarm_consensus.core.base.graph.topic_names import resolve_topic
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.client.cli.own_node import create_own_node
+from swarm_consensus.core.decide.values.zones import ZONE_FRAME
 from swarm_consensus.core.ros.transform_topics import (
     STATIC,
     TF_STATIC,
     TransformFeed,
     transform_topics,
 )
-from swarm_consensus.features.fleet.site.locations import ZONE_FRAME
 from swarm_consensus.features.fleet.site.zones import CameraSurvey, FileZone, SurveyedView
 from swarm_consensus.msg import ZoneView
 
