@@ -39,6 +39,9 @@ subjects:
   level: {numbers: [height], tolerance: 0.1}
   place: {numbers: [x, y], tolerance: 0.1}
   intruder: {detect: person}
+  corner: {detect: barrel, zone: [[4, 1], [5, 1], [5, 2]]}
+rules:
+  corner: {unless: absent, speed: 0.2, within: 1, topic: corner}
 detections:
   - {subject: intruder, topic: boxes}
 measurements:
@@ -57,7 +60,7 @@ simulation: {localization: amcl}
 RENAMED = {name.key: name.name.removeprefix('~/') + '_renamed' for name in NAMES}
 # The nodes of Gazebo get the rules of sim_node. station_node takes the names as parameters.
 NOT_STARTED = {'gazebo_node', 'gazebo_bridge', 'station_node'}
-# These endpoints need a first request, keys, or `map_from_objects`.
+# These endpoints need a first request, keys, a publisher, or `map_from_objects`.
 NOT_CREATED = {
     'consensus_node': {
         ('publisher', 'tf'),
@@ -66,6 +69,7 @@ NOT_CREATED = {
         ('service', 'change_keys'),
     },
     'agent_node': {('service', 'recall'), ('subscription', 'local_channel')},
+    'inference_node': {('subscription', 'map')},
     'nav_worker': {('service', 'report_task'), ('subscription', 'local_channel')},
     'view_node': {('service', 'explain_work')},
 }
