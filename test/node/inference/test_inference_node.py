@@ -59,9 +59,9 @@ def ros_arguments(namespace: str = '/robot_1', **parameters) -> list[str]:
     # With `auto`, the node resubscribes once it discovers its publishers, and may miss a frame.
     values = {'subject': 'sign', 'labels': LABELS, 'reliability': 'best_effort'} | parameters
     arguments = ['--ros-args', '-r', f'__ns:={namespace}']
-    for name, value in values.items():
-        if value is not None:
-            arguments += ['-p', f'{name}:={json.dumps(value)}']
+    for name, given in values.items():
+        if given is not None:
+            arguments += ['-p', f'{name}:={json.dumps(given)}']
     return arguments
 
 
