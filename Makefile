@@ -46,20 +46,27 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-shift demo-formation demo-gazebo gazebo test test-all test-downloads
+.PHONY: help demo demo-corner demo-search demo-shift demo-formation demo-gazebo gazebo
+.PHONY: test test-all test-downloads
 .PHONY: test-costs test-jazzy test-libraries check bench evaluation soak fuzz lint generate docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
 	@sed -n 's/^\([a-z-]*\):.*  ## \(.*\)$$/  \1|\2/p' Makefile | \
 		while IFS='|' read -r name text; do printf '%-17s %s\n' "$$name" "$$text"; done
-	@echo 'With DASHBOARD=1, each demo also shows its run in a browser.'
+	@echo 'With DASHBOARD=1, each demo but demo-corner also shows its run in a browser.'
 
 WATCH = $(if $(filter-out 0,$(DASHBOARD)),--dashboard)
 
 demo:  ## five robots read road signs together; the leader is killed half-way
 	@$(SET_UP) demo $(if $(WATCH),view)
 	@$(BIN)/swarm demo $(WATCH)
+
+IN_GAZEBO = $(filter-out 0,$(GAZEBO))
+
+demo-corner: $(if $(IN_GAZEBO),gazebo)  ## a robot slows for what only another robot sees (SEED=n, GAZEBO=1)
+	@$(SET_UP) demo sim
+	@$(BIN)/swarm sim --corner $(if $(IN_GAZEBO),--gazebo) $(if $(SEED),--seed $(SEED))
 
 demo-search:  ## five robots with cameras search four rooms in a simulation, in one process
 	@$(SET_UP) demo sim $(if $(WATCH),view)
@@ -193,6 +200,7 @@ soak:  ## the tests marked soak, and many seeds of the simulations and random te
 	$(BIN)/swarm simulate --wifi --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --disks --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
+	$(BIN)/swarm simulate --zones --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --cameras --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --cameras --smallest-file --seeds $$((($(SEEDS) + 4) / 5)) --base $(SEED_BASE) || status=1; \
 	$(if $(IS_SHORT),exit $$status;) \

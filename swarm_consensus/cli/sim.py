@@ -51,7 +51,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='run the schedules of the file with faults, with and without right of way',
     )
     parser.add_argument(
-        '--animation', type=Path, help='with --shift, or --gazebo and no file: record this GIF'
+        '--corner',
+        action='store_true',
+        help='a robot slows for an obstacle that only another robot sees; also with --gazebo',
+    )
+    parser.add_argument(
+        '--animation',
+        type=Path,
+        help='with --shift, --corner, or --gazebo and no file: record this GIF',
     )
     parser.add_argument(
         '--factor',
@@ -118,8 +125,8 @@ def _check_flags(arguments: argparse.Namespace) -> None:
     if arguments.gazebo:
         return
     refuse_flags(arguments, 'gui logs world model bridge', 'requires --gazebo')
-    if not arguments.shift:
-        refuse_flags(arguments, 'animation', 'requires --gazebo or --shift')
+    if not (arguments.shift or arguments.corner):
+        refuse_flags(arguments, 'animation', 'requires --gazebo or --shift, or --corner')
     if arguments.ros:
         return
     if arguments.factor is not None and not arguments.dashboard:
@@ -132,6 +139,10 @@ def _check_flags(arguments: argparse.Namespace) -> None:
 
 def _run_mode(arguments: argparse.Namespace) -> int:
     """Import and run the mode that the flags select; each needs other slow or optional packages."""
+    if arguments.corner:
+        from swarm_consensus.cli._sim import corner
+
+        return corner.run(arguments)
     if arguments.gazebo:
         from swarm_consensus.cli._sim import gazebo
 

@@ -64,13 +64,7 @@ class Eyes:
     """
 
     def __init__(self, detector: Detector, physics: Physics, random: np.random.Generator) -> None:
-        width, height = physics.picture_size
-        focal_px = physics.focal_px
-        centre_x_px = (width - 1) / 2.0
-        centre_y_px = (height - 1) / 2.0
-        k = (focal_px, 0.0, centre_x_px, 0.0, focal_px, centre_y_px, 0.0, 0.0, 1.0)
-        no_distortion = (0.0,) * 5
-        self._camera = Camera(CameraCalibration(width, height, 'plumb_bob', no_distortion, k))
+        self._camera = camera_of(physics)
         self._detector = detector
         self._random = random
         self._gain = random.uniform(0.6, 1.2)
@@ -78,7 +72,7 @@ class Eyes:
 
     def detect(self, physics: Physics, robot: str, stamp_ns: int) -> Detections:
         """Return a robot's current detections in the arena frame."""
-        pose = _camera_pose(*physics.pose(robot))
+        pose = camera_pose(*physics.pose(robot))
         objects = self._locate(physics, robot, pose)
         positions = np.array([each.place.position for each in objects]).reshape(-1, 3)
         covariances = np.array([each.place.covariance for each in objects]).reshape(-1, 3, 3)
@@ -133,7 +127,18 @@ def _is_near(place: Place, pose: Transform, physics: Physics) -> bool:
     return away_m < RANGE_M and physics.arena.wall_distance(place.position[None, :2])[0] > WALL_M
 
 
-def _camera_pose(x_m: float, y_m: float, yaw: float) -> Transform:
+def camera_of(physics: Physics) -> Camera:
+    """Return the calibration of the robots' cameras."""
+    width, height = physics.picture_size
+    focal_px = physics.focal_px
+    centre_x_px = (width - 1) / 2.0
+    centre_y_px = (height - 1) / 2.0
+    k = (focal_px, 0.0, centre_x_px, 0.0, focal_px, centre_y_px, 0.0, 0.0, 1.0)
+    no_distortion = (0.0,) * 5
+    return Camera(CameraCalibration(width, height, 'plumb_bob', no_distortion, k))
+
+
+def camera_pose(x_m: float, y_m: float, yaw: float) -> Transform:
     """Return the transform from the camera's optical frame to the arena frame."""
     cos = math.cos(yaw)
     sin = math.sin(yaw)

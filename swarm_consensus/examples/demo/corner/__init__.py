@@ -1,0 +1,1 @@
+"""Demo in which a robot slows for an obstacle that only another sees (`swarm sim --corner`)."""
