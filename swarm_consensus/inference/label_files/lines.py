@@ -13,11 +13,11 @@ import re
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.labels import background_classes, by_number
 
+# A digit directly after `:` or `,` continues a time or a decimal number, such as 10:30 or 1,5.
 _NUMBERED = re.compile(
     r"""
     (?P<quote>"?) (?P<number>[0-9]{1,9}) (?P=quote)
     (?:
-        # Without a space, a digit continues a time or a decimal number, such as 10:30 or 1,5.
         (?P<column>[ ]?[:,;=](?:\s+|(?![0-9])) | [ ]?\t\s* | [ ]\s+)
         | [.)][ ] | [ ]-[ ] | [ ]
     )

@@ -7,7 +7,7 @@ a process of its own, so that it publishes true when consensus_node dies or hang
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 import sys
 import time
 from typing import Any
@@ -68,11 +68,12 @@ class RuleTopicsNode(ManagedNode):
         self._active = False
 
     def configure(self) -> None:
+        values: Mapping[str, Any] = self._settings.values
         try:
-            validate_rule_topics(self._settings.values)
+            validate_rule_topics(values)
         except ValueError as error:
             raise StartError(str(error)) from None
-        rules = decode_rules(self._settings.values['rules'])
+        rules = decode_rules(values['rules'])
         self._answers = RuleAnswers(rules)
         subscription = subscribe_to_answers(self, self._answers)
         self._entities.append(lambda: self.destroy_subscription(subscription))

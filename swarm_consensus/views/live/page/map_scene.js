@@ -56,8 +56,10 @@ function areaMark([id, { edge, corners, why }]) {
 }
 
 // Its kind is that of the sheet which a click opens.
-const zoneMark = ([id, zone]) => (
-  { ...zone, kind: 'subject', id, style: zone.answer === 'no answer' ? 'unanswered' : zone.answer, text: `${id}: ${zone.answer}` });
+function zoneMark([id, zone]) {
+  const style = ['present', 'absent'].includes(zone.answer) ? zone.answer : 'unanswered';
+  return { ...zone, kind: 'subject', id, style, text: `${id}: ${zone.answer}` };
+}
 
 /** Return a zone without its answer, and wholly unseen, for a page that gets no updates. */
 export function outdatedZone(zone) {

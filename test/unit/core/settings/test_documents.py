@@ -81,7 +81,7 @@ def test_default_file_shows_every_key_with_its_default(tmp_path: Path) -> None:
         for p in INFERENCE.writable()
         if p.name != 'labels_file'  # read into `labels`
     }
-    resolved = ('labels_file', 'detect', 'same_place', 'select')
+    resolved = ('labels_file', 'detect', 'same_place', 'image_zone', 'select')
     assert swarm.subjects['sign'] == {
         p.name: given.get(p.name, p.default) for p in SUBJECT.parameters if p.name not in resolved
     }
