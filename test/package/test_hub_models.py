@@ -79,7 +79,6 @@ SETTINGS_IF_STRIPPED = {
     'yolo11_cls': cropped('unit', 1.0, 'bilinear'),
     'timm_mobilenet': cropped('imagenet', 0.875, 'bicubic'),
     'timm_resnet': cropped('imagenet', 0.95, 'bicubic'),
-    'transformers_resnet': cropped('imagenet', 0.875, 'bicubic'),
     'rt_detr': {**_TRANSFORMERS, 'normalisation': 'unit', 'activation': 'sigmoid'},
     'd_fine': {**_TRANSFORMERS, 'normalisation': 'unit', 'activation': 'sigmoid'},
     'yolos': {**_TRANSFORMERS, 'normalisation': 'imagenet', 'activation': 'softmax'},
@@ -93,8 +92,8 @@ def settings_of(name: str, table: dict[str, dict[str, object]]) -> dict[str, obj
 
 def stripped(export: Export, directory: Path) -> Path:
     model = export.stripped(directory / 'model')
-    if export.directory.name.startswith('detr-'):
-        # Its input size follows the aspect ratio of the image, which no setting can state.
+    if export.directory.name.startswith(('detr-', 'transformers_resnet-')):
+        # No setting states an input size that follows the image, or a crop that is rounded down.
         shutil.copy(export.directory / 'preprocessor_config.json', model.parent)
     return model
 
