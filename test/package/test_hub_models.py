@@ -168,8 +168,12 @@ def test_one_label_too_many_or_too_few_is_refused_or_harmless(exported, name, me
     if metadata == 'stripped':
         model = stripped(export, tmp_path)
         settings = settings_of(name, SETTINGS | SETTINGS_IF_STRIPPED)
+    faults = wrong_label_lists(export.labels)
+    if metadata == 'stripped' and name.startswith('rfdetr'):
+        # That list is right for RF-DETR's COCO checkpoints, whose spare column is the first.
+        del faults['background in front']
     misread = {}
-    for fault, labels in wrong_label_lists(export.labels).items():
+    for fault, labels in faults.items():
         try:
             export.compare(export.load(model, settings, labels, tmp_path))
         except (ModelError, SwarmFileError):

@@ -33,6 +33,7 @@ CANDIDATES_MIN = 10
 # The names that exporters give their outputs. Older exports of RF-DETR have no metadata.
 RFDETR_OUTPUTS = ('dets', 'labels')
 DETR_BOXES = 'pred_boxes'
+TRANSFORMERS_OUTPUTS = (DETR_BOXES, 'logits')  # only a softmax has a spare column there
 YOLO_BOXES = 'det_boxes'  # YOLOv6 and YOLOv7 with `--end2end`
 
 
@@ -64,8 +65,11 @@ def separate_layout(boxes: Output, facts: ModelFacts) -> AnswerLayout | None:
     scores = next((o for o in tables if o.is_named('score', 'logit', 'label')), tables[0])
     columns = scores.answer.shape[-1]
     counts = [columns, columns - 1]
-    if len(facts.metadata.labels) in counts:
+    has_sigmoids = (facts.activation or facts.metadata.activation) is Activation.SIGMOID
+    if facts.metadata.labels and len(facts.metadata.labels) in counts:
         counts = [len(facts.metadata.labels)]
+    elif (boxes.name, scores.name) == TRANSFORMERS_OUTPUTS and has_sigmoids:
+        counts = [columns]
     # The background may have a label, although the metadata has none for it.
     has_background = len(facts.labels) == columns and background_classes(facts.labels)
     is_shifted = counts == [columns - 1] and 0 in background_classes(facts.labels)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from enum import Enum, auto
+from itertools import takewhile
 from typing import Any
 
 import numpy as np
@@ -41,6 +42,8 @@ BOX_COLUMNS = 4
 FINAL_COLUMNS = 6
 # Tasks whose candidates have extra values after the scores.
 LONGER_TASKS = ('segment', 'pose')
+# The masks of a segmentation are smaller than the input by this factor.
+MASK_STRIDE = 4
 # YOLOv6 writes 1 where the others have an objectness; a quantisation may round it.
 ONE_MIN = 0.99
 # With one class, its score is not trained. It stays near 0.98 in YOLOv5, and near 0.5 in YOLOv7.
@@ -135,6 +138,7 @@ def _row_readings(rows: NDArray[Any], is_batched: bool, facts: ModelFacts) -> It
     count, columns = rows.shape
     grid = grid_of(count, *facts.size)
     is_longer = facts.metadata.task in LONGER_TASKS and columns > FINAL_COLUMNS
+    is_longer |= columns == FINAL_COLUMNS + _mask_columns(facts)
     has_classes = columns >= FINAL_COLUMNS and _are_whole(rows[:, FINAL_COLUMNS - 1])
     # The quantised scores of a grid may all be 0, and so look like classes.
     if has_classes and count <= FINAL_MAX and (grid is None or facts.selects_boxes):
@@ -212,11 +216,27 @@ def _is_from_yolov7(output: Output) -> bool:
 def _check_labels(reading: _Reading, facts: ModelFacts, evidence: str) -> None:
     labels = len(facts.labels)
     classes = reading.classes
-    if facts.metadata.task in LONGER_TASKS:
-        # Only the metadata says where the scores end, and the masks or keypoints begin.
+    further = _mask_columns(facts) or _keypoint_columns(reading, facts)
+    if facts.metadata.task in LONGER_TASKS and (facts.metadata.labels or not further):
         classes = min(classes, len(facts.metadata.labels) or labels)
+    else:
+        classes -= further
     if not labels or labels != classes:
         raise label_count_error(facts.labels, [classes], evidence)
+
+
+def _mask_columns(facts: ModelFacts) -> int:
+    """Return how many values of a box are the weights of the masks in another output."""
+    size = tuple(side // MASK_STRIDE for side in facts.size)
+    return next((o.answer.shape[1] for o in facts.outputs if o.answer.shape[2:] == size), 0)
+
+
+def _keypoint_columns(reading: _Reading, facts: ModelFacts) -> int:
+    """Return how many columns follow the scores, if they begin with a position in pixels."""
+    columns = reading.rows.T[-reading.classes :]
+    scores = sum(1 for _ in takewhile(are_scores, columns))
+    has_keypoints = 0 < scores < len(columns) and columns[scores].max() > facts.size[1] / 2
+    return len(columns) - scores if has_keypoints else 0
 
 
 def _final_layout(reading: _Reading, output: Output, facts: ModelFacts) -> AnswerLayout:

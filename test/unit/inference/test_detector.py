@@ -346,13 +346,35 @@ def test_fixed_batch_model_uses_only_one_image(tmp_path):
 
 @pytest.mark.parametrize('answers', [yolov8, end_to_end], ids=lambda answers: answers.__name__)
 def test_mask_and_keypoint_columns_are_ignored(tmp_path, answers):
-    """Mask and keypoint columns are ignored if the model's metadata declares them."""
+    """Mask and keypoint columns are ignored if the metadata declares them."""
     ((name, table),) = answers().items()
     across = table.shape[0] < table.shape[1]
     more = np.full((32, table.shape[1]) if across else (len(table), 32), 9.0)
     longer = {name: np.concatenate([table, more], axis=0 if across else 1)}
     for task in ('segment', 'pose'):
         check(seen(detector(tmp_path, longer, {'task': task})), EXPECTED)
+
+
+def test_masks_and_keypoints_are_not_counted_as_classes_without_metadata(tmp_path):
+    table = yolov8()['output0']
+    weights = np.full((32, CELLS), 0.5)
+    segment = {'output0': np.vstack([table, weights]), 'output1': np.zeros((32, 32, 32))}
+    pose = {'output0': np.vstack([table, *[table[:2], table[4:5]] * 17])}
+    for answers in (segment, pose):
+        check(seen(detector(tmp_path, answers)), EXPECTED)
+        with pytest.raises(ModelError, match='has 3 classes'):
+            detector(tmp_path, answers, labels=[*LABELS, 'extra'])
+
+
+@pytest.mark.parametrize('classes', [1, 3])
+def test_the_sigmoids_of_transformers_have_no_spare_column(tmp_path, classes):
+    answers = detr_by_sigmoid()
+    answers['logits'] = answers.pop('pred_logits')[:, :classes]
+    labels = list(LABELS[:classes])
+    settings = {'activation': 'sigmoid', **UNIT}
+    check(seen(detector(tmp_path, answers, labels=labels, **settings)), EXPECTED[:classes])
+    with pytest.raises(ModelError, match=f'give (its )?{classes} labels'):
+        detector(tmp_path, answers, labels=labels[1:], **settings)
 
 
 def test_detector_passes_the_image_size_to_models_that_need_it(tmp_path):
