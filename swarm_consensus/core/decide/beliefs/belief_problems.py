@@ -55,13 +55,12 @@ def own_belief_problem(belief: BeliefSeen, policy: Policy | None) -> BeliefProbl
             'publishes them',
         )
     content_problem = _measurement_problem if policy.numbers else _likelihood_problem
-    problem = _zone_problem(belief, policy) or content_problem(belief, policy)
-    return problem or _age_problem(belief, policy)
+    problem = _zone_problem(belief, policy) if policy.zone or belief.cells else None
+    return problem or content_problem(belief, policy) or _age_problem(belief, policy)
 
 
 def _zone_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
-    is_same_zone = belief.labels_hash == policy.labels_hash and len(belief.cells) == policy.cells
-    if is_same_zone or not (policy.zone or belief.cells):
+    if belief.labels_hash == policy.labels_hash and len(belief.cells) == policy.cells:
         return None
     return BeliefProblem(
         'zone',

@@ -479,7 +479,7 @@ class Subjects:
 def _is_valid(evidence: RobotEvidence, policy: Policy) -> bool:
     return (
         policy.is_valid_row(evidence.log_likelihood)
-        and len(evidence.cells) == policy.cells
+        and (len(evidence.cells) == policy.cells if policy.zone else not evidence.cells)
         and 0.0 < evidence.weight <= WEIGHT_MAX
         and evidence.age_us >= 0
     )

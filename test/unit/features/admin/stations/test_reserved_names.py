@@ -39,7 +39,8 @@ def requests(space, name):
     other = KeyOperation(operation=KeyOperation.PUT, key='other')
     return {
         NameSpace.SUBJECT: [
-            (key, {'subject': name}) for key in ('propose', 'belief/publish', 'measurement/publish')
+            (key, {'subject': name})
+            for key in ('propose', 'belief/publish', 'measurement/publish', 'zone_view/publish')
         ],
         NameSpace.KEY: [
             *(('key_value', {'operation': x, 'key': name}) for x in (KEYS.PUT, KEYS.DELETE)),
