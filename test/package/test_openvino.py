@@ -36,7 +36,8 @@ def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
     script = Path(__file__).parents[2] / 'build_support' / 'find_python.sh'
     base = run('env', 'PYTHON=', 'SWARM_CONSENSUS_ROS=jazzy', 'sh', script).strip()
     directory = tmp_path_factory.mktemp('openvino')
-    return scratch_python(directory, 'onnxruntime-openvino', 'msgspec', 'pillow', base=base)
+    packages = ('onnxruntime-openvino', 'msgspec', 'pillow', 'pyyaml')
+    return scratch_python(directory, *packages, base=base)
 
 
 @pytest.mark.parametrize(
