@@ -8,8 +8,9 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import SIGNED, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Decision, RoundView, Status
-from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, seen_log_likelihood, zone_hash
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, seen_log_likelihood
 from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.radio.wire.hashes import zone_hash
 
 
 @value

@@ -18,7 +18,6 @@ from numpy.typing import NDArray
 from swarm_consensus.core.base.geometry.polygons import depth_inside, polygon_problem
 from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.radio.wire.hashes import labels_hash
 
 # The labels of a subject with `detect`. `fusion: any` takes the second for the sighting.
 PRESENCE_LABELS = ('absent', 'present')
@@ -117,12 +116,6 @@ def zone_grid(zone: tuple[float, ...]) -> ZoneGrid:
     corners = np.hstack([blocks * block, np.minimum((blocks + 1) * block, counts)])
     rectangles = np.tile(low, 2) + corners * np.tile(steps_m, 2)
     return ZoneGrid(polygon, points[is_inside][order], cell_of_point[order], rectangles)
-
-
-def zone_hash(labels: Sequence[str], zone: Sequence[float]) -> int:
-    """Return the hash of a subject's labels, and of any zone, so that different ones never mix."""
-    corners = [' '.join(repr(float(number)) for number in zone)] if zone else []
-    return labels_hash([*labels, *corners])
 
 
 def encode_cells(log_odds: Floats) -> bytes:

@@ -8,7 +8,7 @@ also fits the signed integers of other languages and of databases.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 import hashlib
 
 _MASK = 2**63 - 1
@@ -53,6 +53,12 @@ def numbers_hash(names: Iterable[str]) -> int:
     """Return the hash that evidence on a subject of numbers has in place of `labels_hash`."""
     # No label is empty, so no list of labels has this hash.
     return labels_hash(('', *names))
+
+
+def zone_hash(labels: Sequence[str], zone: Sequence[float]) -> int:
+    """Return the hash of a subject's labels, and of any zone, so that different ones never mix."""
+    corners = [' '.join(repr(float(number)) for number in zone)] if zone else []
+    return labels_hash([*labels, *corners])
 
 
 def _hash(data: bytes) -> int:

@@ -22,13 +22,12 @@ from swarm_consensus.core.decide.policy.settings import SUBJECT_PREFIX, SubjectS
 from swarm_consensus.core.decide.values.estimates import quantities_of
 from swarm_consensus.core.decide.values.rule_names import is_entry_point, rule_problem
 from swarm_consensus.core.decide.values.types import Gossip, Level
-from swarm_consensus.core.decide.values.zones import zone_hash
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Tuned
 from swarm_consensus.core.loop.values.profile import Profile
 from swarm_consensus.core.members.comparison.installed import INSTALLED
 from swarm_consensus.core.radio.keys.member_parameters import MemberSettings, RoleSettings
-from swarm_consensus.core.radio.wire.hashes import numbers_hash
+from swarm_consensus.core.radio.wire.hashes import numbers_hash, zone_hash
 from swarm_consensus.core.settings.consensus import ConsensusSettings, feature_groups
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.storage.folder import default_folder, robot_folder, simulation_folder

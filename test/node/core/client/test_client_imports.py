@@ -34,9 +34,11 @@ VALUES = {
     *('explanations', 'itinerary', 'lazy_records', 'member_parameters', 'status', 'types'),
     *('assignment', 'phase', 'plans', 'replicated_type', 'rows', 'values'),
     *('control_values', 'directive', 'estimates', 'rule_names', 'revisions'),
-    *('answers', 'client_errors'),
+    *('answers', 'client_errors', 'zones'),
     # The local channel encodes these values.
     *('chunks', 'codec', 'schema', 'validation'),
+    # The reader of a zone's view computes the hash of its corners.
+    'hashes',
 }
 
 
