@@ -17,7 +17,6 @@ from swarm_consensus.cli._feed.formats import Format, format_of, require
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.client.cli.arguments import file_name
-from swarm_consensus.core.decide.policy.fitted_keys import RANGES
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -292,8 +291,6 @@ def _offer_edits(
         return
     write_edits(swarm, target, edits)
     print(f'The lines are now in {swarm.file.name}. If the robots are already running:')
-    if any(edits[entry.path].keys() - RANGES.keys() for entry in target.classifiers):
-        print('  restart them with this file, because the pre-processing has changed; then')
     print(f'  run `swarm tune {shlex.quote(arguments.file)}`')
 
 

@@ -159,6 +159,13 @@ class LoadedModel:
             return for_two_labels(float(output[0]), self.spec.output_kind)
         return output
 
+    def set_preprocessing(self, declared: Spec) -> None:
+        """Prepare the next images as if the model were loaded with this; may raise ModelError."""
+        wanted = ModelInput(declared, self._opened, self._metadata).make_preprocessor()
+        assert isinstance(wanted, ImagePreprocessor)
+        assert isinstance(self.preprocessor, ImagePreprocessor)
+        self.preprocessor.imitate(wanted)
+
     @property
     def info(self) -> ModelInfo:
         """Return the model information, with the current execution providers."""

@@ -116,6 +116,12 @@ class ImagePreprocessor:
             for number, plane in enumerate(planes):
                 self._write_plane(plan, number, plane)
 
+    def imitate(self, other: ImagePreprocessor) -> None:
+        """Use the settings of another preprocessor with the same shape, from the next image on."""
+        self.spec = other.spec
+        self._brightest = other._brightest
+        self._plan = None
+
     @property
     def placement(self) -> Placement:
         """Return the placement of the last image, in pixels of the camera's full image."""

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.decide.policy.fitted_keys import RANGES, FittedKeys
+from swarm_consensus.core.decide.policy.fitted_keys import FITTED_KEYS, FittedKeys, FittedValue
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.tuning.changes import DESPITE_LIARS, protected_subjects, quoted
@@ -99,8 +99,8 @@ class Calibrations:
             fingerprint = node.fingerprint
         if node and self._protected.intersection(node.subjects):
             raise ValueError(f'its subject {DESPITE_LIARS}')
-        tunable = node.fitted.keys if node else RANGES
-        if others := wanted.keys() - tunable.keys():
+        tunable = tuple(node.fitted.keys) if node else FITTED_KEYS
+        if others := wanted.keys() - tunable:
             raise ValueError(f'cannot tune {quoted(min(others))}, only {", ".join(tunable)}')
         before = self._tuned.get((robot, name))
         kept = before.fitted.keys if before and before.fingerprint == fingerprint else {}
@@ -118,14 +118,14 @@ class Calibrations:
                 return node
         return None
 
-    def _tuning(self, robot: str, node: NodeCalibration) -> dict[str, float]:
+    def _tuning(self, robot: str, node: NodeCalibration) -> dict[str, FittedValue]:
         """Return the keys of the log that hold for a node: none if it has another model now."""
         row = self._tuned.get((robot, node.node))
         if row is None or row.fingerprint != node.fingerprint:
             return {}
         if self._protected.intersection(node.subjects):
             return {}
-        return {key: number for key, number in row.fitted.keys.items() if key in node.fitted.keys}
+        return {key: tuned for key, tuned in row.fitted.keys.items() if key in node.fitted.keys}
 
 
 def _require_identity(name: str, fingerprint: object) -> None:

@@ -31,6 +31,7 @@ from swarm_consensus.features.tuning.settings import TuningSettings
 TUNABLE_KEYS = tuple(field.name for field in fields(PolicyTuning))
 DEFAULT_KEYS = {key.name: key.default for key in SUBJECT_PARAMETERS if key.name != 'labels'}
 QUOTED_CHARACTERS_MAX = 64
+_Requested = int | float | str | tuple[float, ...] | None
 DESPITE_LIARS = (
     'tolerates lying robots, and the log does not. Restart the robots with this change, or with '
     '`consensus: {tune_despite_liars: true}`'
@@ -82,7 +83,7 @@ def requested_operation(
     :raises ValueError: the request is invalid.
     """
     try:
-        subjects = msgspec.json.decode(data, type=dict[str, dict[str, int | float | str | None]])
+        subjects = msgspec.json.decode(data, type=dict[str, dict[str, _Requested]])
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise ValueError(f'give a JSON object with the keys of each subject: {error}') from None
     if not subjects:

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.decide.policy.fitted_keys import RANGES, FittedKeys
+from swarm_consensus.core.decide.policy.fitted_keys import PIXEL_KEYS, FittedKeys
 from swarm_consensus.core.decide.policy.settings import serving
 from swarm_consensus.core.settings.schema import YamlSchema
 from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
@@ -19,9 +19,9 @@ from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.subjects.questions import answered_subjects
 
 MODEL_DEFAULTS = {each.name: each.default for each in INFERENCE_PARAMETERS}
+FITTED_DEFAULTS = msgspec.convert(MODEL_DEFAULTS, FittedKeys).keys
 # These only choose the boxes that a detector publishes; its beliefs do not depend on them.
 _BOX_KEYS = ('classes', 'score_min', 'overlap_max')
-_FINGERPRINT_KEYS = sorted(set(FILE_SETTINGS).difference(RANGES, _BOX_KEYS))
 
 
 def node_calibrations(swarm: Swarm, robot: Robot) -> Iterator[NodeCalibration]:
@@ -31,22 +31,24 @@ def node_calibrations(swarm: Swarm, robot: Robot) -> Iterator[NodeCalibration]:
         if values['detect']:
             fitted = FittedKeys(None, values['sighting_score'], values['absent_after'])
         elif values['task'] == 'classification':
-            fitted = FittedKeys(values['temperature'])
+            keys = ('temperature', *PIXEL_KEYS) if 'image' in values['input'] else ('temperature',)
+            fitted = msgspec.convert({key: values[key] for key in keys}, FittedKeys)
         else:
             continue
         subjects = {serving(swarm.subjects, name) for name in answered_subjects(values)}
         yield NodeCalibration(
             node=node.name,
             model=model_name(values),
-            fingerprint=_fingerprint(values),
+            fingerprint=_fingerprint(values, fitted),
             subjects=tuple(sorted(filter(None, subjects))),
             fitted=fitted,
         )
 
 
-def _fingerprint(values: Mapping[str, Any]) -> str:
+def _fingerprint(values: Mapping[str, Any], fitted: FittedKeys) -> str:
+    keys = sorted(set(FILE_SETTINGS).difference(fitted.keys, _BOX_KEYS))
     # Without the defaults, it stays the same when a release adds a key.
-    settings = {key: values[key] for key in _FINGERPRINT_KEYS if values[key] != MODEL_DEFAULTS[key]}
+    settings = {key: values[key] for key in keys if values[key] != MODEL_DEFAULTS[key]}
     # The directory differs between machines, and a laptop may not have the file.
     data = msgspec.json.encode([PurePath(values['model']).name, settings])
     return hashlib.blake2b(data, digest_size=6).hexdigest()

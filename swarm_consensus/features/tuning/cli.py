@@ -12,6 +12,7 @@ from typing import Any
 
 from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask, exit_code
 from swarm_consensus.core.client.cli.printing import escaped
+from swarm_consensus.core.decide.policy.fitted_keys import shown
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.tuning.changes import TUNABLE_KEYS
 from swarm_consensus.features.tuning.differences import (
@@ -137,10 +138,11 @@ async def _revert(arguments: argparse.Namespace, client: Any, before: PolicyList
     return 0
 
 
-def _model_keys(listing: PolicyListing) -> Iterator[tuple[str, float]]:
+def _model_keys(listing: PolicyListing) -> Iterator[tuple[str, str]]:
     for robot, nodes in listing.calibrations.items():
         for name, node in nodes.items():
-            yield from ((f'{key} of {name} on {robot}', each) for key, each in node.keys.items())
+            for key, in_force in node.keys.items():
+                yield f'{key} of {name} on {robot}', shown(in_force)
 
 
 def _print_listing(listing: PolicyListing) -> None:
@@ -156,5 +158,5 @@ def _print_listing(listing: PolicyListing) -> None:
             source = f'tuned: {tuned}' if tuned else 'from its swarm.yaml'
             pushed = '; for the model of swarm.yaml, not the pushed one' if node.is_pushed else ''
             print(escaped(f'{robot}/{name}:  # {source}{pushed}'))
-            for key, number in node.keys.items():
-                print(escaped(f'  {key}: {number}'))
+            for key, in_force in node.keys.items():
+                print(escaped(f'  {key}: {shown(in_force)}'))

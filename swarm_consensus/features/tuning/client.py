@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 import json
 
@@ -54,7 +54,7 @@ class PolicyMethods(ClientMethods):
 
     def tune(
         self,
-        subjects: Mapping[str, Mapping[str, float | str | None]],
+        subjects: Mapping[str, Mapping[str, float | str | Sequence[float] | None]],
         *,
         timeout: float = 5.0,
         request_id: str = '',
@@ -65,7 +65,8 @@ class PolicyMethods(ClientMethods):
         :param subjects: keys of swarm.yaml by subject, such as `{'sign': {'confidence': 0.9}}`.
             Times are in s. None lets a key follow swarm.yaml again. Other keys stay as they are.
             The keys of a model go under `<robot>/<node>`, such as
-            `{'robot_1/inference_node': {'temperature': 1.5}}`.
+            `{'robot_1/inference_node': {'temperature': 1.5}}`. Give a temperature together with
+            the `color`, `scale`, `mean` and `std` to which it was fitted.
         """
         text = json.dumps(subjects, default=dict, allow_nan=False)
         return self._change('tune', text.encode(), timeout, request_id)

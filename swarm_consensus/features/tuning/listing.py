@@ -6,6 +6,7 @@ from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decide.policy.fitted_keys import FittedValue
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.answers import LocalAnswer, content
 
@@ -40,16 +41,17 @@ class ModelCalibration:
     """
     The calibrated keys of one node.
 
-    :ivar fingerprint: hash of the name of its model file and of its preprocessing in swarm.yaml.
-    :ivar keys: `temperature`, or `sighting_score` and `absent_after`, for that model.
+    :ivar fingerprint: hash of the name of its model file and of its other settings in swarm.yaml.
+    :ivar keys: a classifier's `temperature`, for images with `color`, `scale`, `mean` and `std`; or
+        a detector's `sighting_score` and `absent_after`.
     :ivar overridden: the tuned keys, with the values that they have in the robot's file.
     :ivar is_pushed: whether a pushed file replaces that model. Of the tuned keys, it gets only
         `absent_after`.
     """
 
     fingerprint: str
-    keys: dict[str, float]
-    overridden: dict[str, float] = field(default_factory=dict)
+    keys: dict[str, FittedValue]
+    overridden: dict[str, FittedValue] = field(default_factory=dict)
     is_pushed: bool = False
 
 

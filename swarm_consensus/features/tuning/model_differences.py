@@ -8,8 +8,9 @@ from typing import Any
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.beliefs.belief_health import listed
+from swarm_consensus.core.decide.policy.fitted_keys import PIXEL_KEYS, FittedValue, shown
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.tuning.checks import MODEL_DEFAULTS, node_calibrations
+from swarm_consensus.features.tuning.checks import FITTED_DEFAULTS, node_calibrations
 from swarm_consensus.features.tuning.listing import (
     ModelCalibration,
     PolicyDifference,
@@ -53,10 +54,13 @@ def unconfirmed_keys(swarm: Swarm, listing: PolicyListing) -> list[PolicyDiffere
         tuned = listing.calibrations[robot].get(node.node)
         in_log = tuned.keys if tuned and tuned.fingerprint == node.fingerprint else {}
         for key, wanted in node.fitted.keys.items():
-            is_set = wanted != MODEL_DEFAULTS[key] or key in in_log or (node.node, key) in changing
-            if is_set and wanted != in_log.get(key):
-                text = f'{key} of {node.node} on {_ROBOTS} (file = {wanted}, robot not heard)'
-                found.append((robot, _tuning(robot, node, text, {key: wanted})))
+            is_set = wanted != FITTED_DEFAULTS[key] or key in in_log
+            if (is_set or (node.node, key) in changing) and wanted != in_log.get(key):
+                text = (
+                    f'{key} of {node.node} on {_ROBOTS} (file = {shown(wanted)}, robot not heard)'
+                )
+                keys = {key: wanted, **_fitted_together(node, key)}
+                found.append((robot, _tuning(robot, node, text, keys)))
     return _joined(found)
 
 
@@ -77,7 +81,7 @@ def _of_node(
     where = f'{node.node} on {_ROBOTS}'
     if running is None:
         # Without fitted keys there is nothing to apply, and the node may be started by hand.
-        if any(wanted != MODEL_DEFAULTS[key] for key, wanted in node.fitted.keys.items()):
+        if any(wanted != FITTED_DEFAULTS[key] for key, wanted in node.fitted.keys.items()):
             yield PolicyDifference(node.subjects, f'{where} is only in the file')
         return
     if running.fingerprint != node.fingerprint or running.keys.keys() != node.fitted.keys.keys():
@@ -87,19 +91,29 @@ def _of_node(
     for key, wanted in node.fitted.keys.items():
         if wanted == running.keys[key]:
             continue
-        text = f'{key} of {where} (file = {wanted}, swarm = {running.keys[key]})'
+        text = f'{key} of {where} (file = {shown(wanted)}, swarm = {shown(running.keys[key])})'
         if running.is_pushed and key in FILE_SETTINGS:
             advice = f'it runs a pushed file, which takes `swarm models push --set {key}=...`'
             yield PolicyDifference(node.subjects, f'{text}; {advice}')
         elif is_protected:
             yield PolicyDifference(node.subjects, f'{text}; its subject tolerates lying robots')
         else:
-            is_released = wanted == MODEL_DEFAULTS[key] == running.overridden.get(key)
-            yield _tuning(robot, node, text, {key: None if is_released else wanted})
+            keys: dict[str, FittedValue | None] = {key: wanted, **_fitted_together(node, key)}
+            in_file = running.keys | running.overridden
+            is_as_started = all(in_file[each] == keys[each] for each in keys)
+            is_released = is_as_started and wanted == FITTED_DEFAULTS[key]
+            yield _tuning(robot, node, text, dict.fromkeys(keys) if is_released else keys)
+
+
+def _fitted_together(node: NodeCalibration, key: str) -> dict[str, FittedValue]:
+    """Return the keys that are tuned with this one: a temperature holds for one preprocessing."""
+    together = ('temperature', *PIXEL_KEYS)
+    keys = node.fitted.keys
+    return {each: keys[each] for each in together if each in keys} if key in together else {}
 
 
 def _tuning(
-    robot: str, node: NodeCalibration, text: str, keys: Mapping[str, float | None]
+    robot: str, node: NodeCalibration, text: str, keys: Mapping[str, FittedValue | None]
 ) -> PolicyDifference:
     of_node: dict[str, Any] = {'fingerprint': node.fingerprint, **keys}
     return PolicyDifference(node.subjects, text, {f'{robot}/{node.node}': of_node})

@@ -7,7 +7,7 @@ from functools import partial
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.policy.fitted_keys import FittedKeys
+from swarm_consensus.core.decide.policy.fitted_keys import FittedKeys, shown
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.tuning import (
     POLICY_FIELDS,
@@ -199,7 +199,7 @@ class TuningFeature(Feature):
             started = self._calibrations.own[node].fitted.keys
             for key, in_force in tuning.keys.items():
                 if in_force != started[key]:
-                    yield f'{key} of {node} = {in_force} (file = {started[key]})'
+                    yield f'{key} of {node} = {shown(in_force)} (file = {shown(started[key])})'
 
     def _overrides(self, subject: str) -> str:
         """Describe the keys in force that differ from this robot's file; '' if none does."""

@@ -46,8 +46,8 @@ class TuningSettings(FeatureSettings):
     """Let `swarm tune` change `agreed` subjects even if that level tolerates lying robots. The log
     does not, so a liar could then change their policies too."""
     model_calibrations: tuple[str, ...] = ()
-    """The `temperature`, or `sighting_score` and `absent_after`, of each node of this robot, as
-    JSON. `swarm tune` compares them with its file."""
+    """The keys that `swarm calibrate` fits, of each node of this robot, as JSON. `swarm tune`
+    compares them with its file."""
 
     def __post_init__(self) -> None:
         calibrations_by_node(self.model_calibrations)

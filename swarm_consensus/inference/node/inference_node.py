@@ -153,6 +153,7 @@ class InferenceNode(ManagedNode):
         if self._mount is not None and isinstance(loaded.model.preprocessor, ImagePreprocessor):
             loaded.model.preprocessor.turns = self._mount.turns(arrival.frame_id)
         try:
+            self._model_topics.tune_pixels(loaded)
             pixels = loaded.sensor.write(arrival.message)
         except FrameError as error:
             self._frames.counters.malformed += 1

@@ -10,11 +10,15 @@ from rclpy.callback_groups import CallbackGroup
 from std_msgs.msg import String
 
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decide.policy.fitted_keys import PIXEL_KEYS
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
+from swarm_consensus.inference.errors import FrameError, ModelError
 from swarm_consensus.inference.loading import Network
+from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.node.output import ActiveModel
 from swarm_consensus.inference.node.tuned_keys import TunedKeys
+from swarm_consensus.inference.node.validation import validate_inference
 from swarm_consensus.inference.pushed.offers import (
     FileOffer,
     ModelAssignment,
@@ -49,6 +53,9 @@ class ModelTopics:
         self._values = values
         self._swap = swap
         self._tuned = TunedKeys(node, group, retuned)
+        # The model whose preprocessing was last changed, and the keys that it got.
+        self._tuned_model: Network | None = None
+        self._pixel_keys: dict[str, Any] = {}
         self._publisher = node.create_lifecycle_publisher(String, 'model_status', reliable_qos(1))
         self._subscription = node.create_subscription(
             String, 'model_assignments', self._on_assignments, latched_qos(1), callback_group=group
@@ -57,6 +64,26 @@ class ModelTopics:
     def overrides(self, loaded: ActiveModel) -> dict[str, Any]:
         """Return the parameters that `swarm tune` and a push replace for a model."""
         return {**self._tuned.overrides(is_pushed=bool(loaded.revision)), **loaded.overrides}
+
+    def tune_pixels(self, loaded: ActiveModel) -> None:
+        """
+        Give the model of swarm.yaml the tuned preprocessing; call it before each frame.
+
+        :raises FrameError: the model cannot take it, so its results would be wrong.
+        """
+        model = loaded.model
+        if loaded.revision or not isinstance(model, LoadedModel) or not model.spec.input.is_picture:
+            return
+        tuned = self._tuned.overrides()
+        keys = {key: tuned[key] for key in PIXEL_KEYS if key in tuned}
+        if keys == (self._pixel_keys if model is self._tuned_model else {}):
+            return
+        try:
+            model.set_preprocessing(validate_inference({**self._values, **keys}))
+        except (ModelError, ValueError) as error:
+            raise FrameError(f'the tuned preprocessing does not fit the model: {error}') from error
+        self._tuned_model = model
+        self._pixel_keys = keys
 
     def report(self, loaded: ActiveModel) -> None:
         """Publish the status, given the running model."""

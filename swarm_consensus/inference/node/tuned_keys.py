@@ -9,7 +9,7 @@ import msgspec
 from rclpy.callback_groups import CallbackGroup
 from std_msgs.msg import String
 
-from swarm_consensus.core.decide.policy.fitted_keys import FittedKeys
+from swarm_consensus.core.decide.policy.fitted_keys import FittedKeys, shown
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.inference.pushed.offers import FILE_SETTINGS
@@ -57,5 +57,5 @@ class TunedKeys:
         self._keys = own.keys
         if self._changed is not None:
             self._changed()
-        listed = ', '.join(f'{key} = {number:g}' for key, number in own.keys.items())
+        listed = ', '.join(f'{key} = {shown(tuned)}' for key, tuned in own.keys.items())
         logger.info(f'tuned keys of the model in swarm.yaml: {listed or "none"}')

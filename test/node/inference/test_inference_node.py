@@ -545,6 +545,27 @@ def test_dynamic_parameters_change_at_runtime_and_others_are_rejected(processes,
     probe.wait_for(lambda: np.allclose(sensor.answer(message).log_likelihood, after, atol=1e-5))
 
 
+def test_tuned_preprocessing_applies_without_a_restart(processes, probe, model):
+    node = start(processes, model=str(model), blind_camera='ignore')
+    node.wait_for_output(READY)
+    sensor = Sensor(probe, Image)
+    red = image(solid(255, 0, 0))
+    sensor.ready(red)
+    tunings = probe.publisher(String, 'model_calibration', latched_qos(1))
+
+    def tune(keys, logits):
+        tunings.publish(String(data=json.dumps({NODE: keys})))
+        wanted = log_softmax(logits)
+        probe.wait_for(lambda: np.allclose(sensor.answer(red).log_likelihood, wanted, atol=1e-4))
+
+    tune({'color': 'bgr', 'std': [2.0]}, [0, 0, 5])
+    tune({}, [10, 0, 0])
+    tunings.publish(String(data=json.dumps({NODE: {'color': 'gray'}})))
+    node.wait_for_output('color = gray')
+    sensor.send(red)
+    node.wait_for_output('the tuned preprocessing does not fit the model')
+
+
 def test_misspelt_parameter_logs_a_suggestion(processes, model):
     node = start(processes, model=str(model), temprature=2.0)
     node.wait_for_output('unknown parameter temprature has no effect; did you mean temperature?')

@@ -107,6 +107,8 @@ class Team:
 
 def test_ranges_are_those_of_the_file():
     declared = {key.name: (key.minimum, key.maximum) for key in INFERENCE_PARAMETERS}
+    # The file does not limit the size of these.
+    declared |= {key: RANGES[key] for key in ('mean', 'std')}
     assert RANGES == {key: declared[key] for key in RANGES}
 
 
@@ -165,16 +167,30 @@ def test_robot_that_was_never_heard_gets_its_key_by_snapshot_and_keeps_it_when_a
     assert after == before and after is not before
 
 
-def test_temperature_holds_only_for_the_preprocessing_that_it_was_fitted_to():
+def test_corrected_preprocessing_is_tuned_and_undone_with_its_temperature():
     team = Team(classifier_file())
-    corrected = classifier_file('temperature: 3, color: bgr', 'confidence: 0.7')
+    team.apply(classifier_file('temperature: 2'))
+    team.apply(classifier_file('temperature: 3, color: bgr, mean: [0.5], std: [0.5]'))
+    corrected = {'temperature': 3, 'color': 'bgr', 'scale': 0, 'mean': (0.5,), 'std': (0.5,)}
+    assert [team.announced(robot) for robot in ROBOTS] == [corrected] * 3
+    team.change('UNDO')
+    assert not team.differences(classifier_file('temperature: 2'))
+    # The temperature must not meet a preprocessing to which it was not fitted.
+    team.restart('r2', classifier_file('color: bgr'))
+    assert team.announced('r2') == team.announced('r1')
+    assert team.announced('r2')['color'] == 'auto'
+
+
+def test_temperature_holds_only_for_the_settings_that_it_was_fitted_to():
+    team = Team(classifier_file())
+    corrected = classifier_file('temperature: 3, fit: crop', 'confidence: 0.7')
     differences = team.differences(corrected)
     assert held_subjects(differences) == {'door'}
     assert requested_keys(differences) == {'door': {'confidence': 0.7}}
     team.apply(classifier_file('temperature: 2'))
     team.restart('r2', corrected)
     assert team.announced('r2') == {}
-    assert team.listing().calibrations['r2']['inference_node'].keys == {'temperature': 3}
+    assert team.listing().calibrations['r2']['inference_node'].keys['temperature'] == 3
 
 
 def test_start_with_another_temperature_than_the_tuned_one_is_reported():
@@ -235,6 +251,9 @@ def test_invalid_request_changes_nothing():
     for place, keys, reason in (
         ('r1/inference_node', {'temperature': 0}, 'from 0.01 to 100'),
         ('r1/inference_node', {'temperature': 'hot'}, 'Expected `float'),
+        ('r1/inference_node', {'std': [1, 0, 1]}, 'std is 0.0'),
+        ('r1/inference_node', {'mean': [0] * 4}, 'at most 3'),
+        ('r1/inference_node', {'color': 'red'}, 'color must be'),
         ('r1/inference_node', {'sighting_score': 0.5}, 'only temperature'),
         ('r2/inference_node', {'temperature': 2, 'fingerprint': 'ab'}, 'another model'),
         ('r2/camera', {'temperature': 2}, 'no such classifier'),
