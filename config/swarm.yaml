@@ -769,6 +769,13 @@ inference:
   # Topic of the sensor, relative to the namespace. Empty: `image`, `image/compressed`, `scan` or
   # `tensor`, depending on `input`.
   #topic: ""
+  # Run the model on this much time of `fields`; its input gives the number of samples. The `topic`
+  # may then have any type. In swarm.yaml it implies `input: tensor`. 0: on each message. Between 0
+  # and 3600 s.
+  #window: 0.0
+  # With `window`: the numbers of each sample, such as `linear_acceleration.z`, in the order of the
+  # model.
+  #fields: []
   # DDS reliability of the sensor subscription. `auto`: reliable if all publishers are, which large
   # images need, otherwise best effort. One of auto, best_effort, reliable.
   #reliability: auto
@@ -1023,19 +1030,23 @@ judges:
   # 8192 pixels.
   #picture_side_max: 1024
 
-# Topics whose fields measure a subject of numbers: one measurement_node for each entry. For each:
+# Topics that give the numbers or the label of a subject: one measurement_node for each entry. For
+# each:
 measurements:
 #- name: measurement_node
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true
-  # The subject of numbers that the topic measures. Required.
+  # The subject on which the topic gives evidence. Required.
   #subject: ""
   # Topic of the sensor, relative to the namespace. Its type is that of its publisher. Required.
   #topic: ""
-  # The field of each number, such as `pose.pose.position.x` or `data[0]`. A quaternion gives its
-  # heading. Required.
+  # The field of each number, such as `pose.pose.position.x` or `data[0]`. A quaternion gives an
+  # angle. For labels, the bool or string. Empty: those of a standard type, or `data`.
   #fields: []
-  # Standard deviation of the sensor's error: one for all numbers, or one for each. With
+  # Required for labels: the share of the messages that have the right one. Between 0 and 1.
+  #accuracy: 0.0
+  # Standard deviation of the sensor's error: one for all numbers, or one for each; in metres for
+  # `latitude` and `longitude`. A larger one in a standard message takes precedence. With
   # `deviation_fields` or `variance_fields`, it applies where they are 0. Between 1e-09 and
   # 1000000000000.
   #deviation: []
@@ -1365,11 +1376,14 @@ subjects:
     # and a 95 % interval for each.
     #numbers: []
     # For `numbers`, one for all or one for each: an answer is DECIDED if its interval reaches no
-    # further than this from the value, and is revised when the value has moved by this much.
-    # Between 0 and 1000000000000.
+    # further than this from the value, and is revised when the value has moved by this much. For
+    # the numbers `latitude` and `longitude` it is in metres. Between 0 and 1000000000000.
     #tolerance: []
     # Those of `numbers` that are angles in radians, and wrap round.
     #angles: []
+    # For `numbers`: the frame that all robots share, into which the points and poses of
+    # `measurements` are transformed.
+    #frame: map
     # With `detect`: a polygon in the frame of the map, as `[[x, y], ...]`. Each robot gives
     # evidence only for the part that it sees. It changes the defaults of other keys, as
     # docs/zones.md lists. As a ROS parameter it is a flat list. In m.

@@ -1,4 +1,4 @@
-"""Fit the settings of a subject and its models to labelled images, a video or beliefs."""
+"""Fit the settings of a subject and its models to labelled images, a video or a recording."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from swarm_consensus.cli._feed.formats import Format, format_of, require
 from swarm_consensus.cli._feed.source import COMPRESSED_IMAGE, IMAGE, FeedError
 from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.client.cli.arguments import file_name
-from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.problems import SwarmFileError, listed
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.calibration import TEMPERATURE_MAX, TEMPERATURE_MIN
@@ -32,8 +32,14 @@ from swarm_consensus.operations.calibration.data_sets.things import (
 from swarm_consensus.operations.calibration.examples import CalibrationError, Examples
 from swarm_consensus.operations.calibration.image_files import PhotographedThing, find_things
 from swarm_consensus.operations.calibration.label_names import OTHER_LABELS, LabelMatcher
+from swarm_consensus.operations.calibration.numbers.study import (
+    number_report,
+    number_target,
+    study_numbers,
+)
 from swarm_consensus.operations.calibration.plot import draw_study
 from swarm_consensus.operations.calibration.settings_file import (
+    EditedSubject,
     Edits,
     edits_of,
     write_edits,
@@ -69,7 +75,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=Path,
         help='directory with a directory of images for each label, and `unknown` for other '
         'things; for a subject with `detect`, also a YOLO, COCO or VOC data set, a video or a '
-        'recording of a camera; or beliefs in a recording, a .csv or a .npz file',
+        'recording of a camera; or beliefs in a recording, a .csv or a .npz file; for numbers, '
+        'a recording of the sensors',
     )
     parser.add_argument('--subject', help='the subject to calibrate, if there are several')
     parser.add_argument(
@@ -78,10 +85,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='FILE',
         help='CSV table with the true label of each file or thing; for a video, with the columns '
         '`start,end` of each time at which the object was there; or the COCO file or data.yaml of '
-        'the images',
+        'the images; for numbers, with the column `time` and one for each',
     )
     parser.add_argument(
-        '--topic', help='the images or detections to use, if a recording has several'
+        '--topic',
+        help='the images or detections to use, if a recording has several; for numbers, the topic '
+        'of the reference',
     )
     parser.add_argument(
         '--right',
@@ -163,6 +172,8 @@ def run(arguments: argparse.Namespace) -> int:
 def _calibrate(arguments: argparse.Namespace) -> int:
     # Recorded beliefs need no model files.
     swarm = load_swarm(arguments.file, robots=())
+    if subject := _number_subject(swarm, arguments.subject):
+        return _calibrate_numbers(arguments, swarm, subject)
     target = target_of(swarm, arguments.subject)
     plot = arguments.plot or Path(arguments.file).with_name('calibration.png')
     if plot.suffix.lower() != '.png' or not plot.parent.is_dir():
@@ -174,6 +185,49 @@ def _calibrate(arguments: argparse.Namespace) -> int:
     if arguments.topic:
         raise CalibrationError('--topic is for the images of a recording; leave it out')
     return _calibrate_on_things(arguments, swarm, target, plot)
+
+
+def _number_subject(swarm: Swarm, wanted: str | None) -> str:
+    """Return the subject to calibrate if it has numbers, and otherwise ''."""
+    subjects = swarm.subjects
+    names = [name for name, keys in subjects.items() if keys.get('numbers')]
+    if wanted in names:
+        return str(wanted)
+    if not names or any(keys.get('labels') for x, keys in subjects.items() if wanted in (None, x)):
+        return ''
+    if wanted is None and len(names) == 1:
+        return names[0]
+    others = [name for name, keys in subjects.items() if keys.get('labels')]
+    raise CalibrationError(f'--subject must be one of: {listed(names + others)}')
+
+
+def _calibrate_numbers(arguments: argparse.Namespace, swarm: Swarm, subject: str) -> int:
+    for option in ('right', 'known_only', 'single_views', 'recorded_temperature', 'plot'):
+        if getattr(arguments, option):
+            raise CalibrationError(f'--{option.replace("_", "-")} is not for numbers; leave it out')
+    if (arguments.truth is None) == (arguments.topic is None):
+        raise CalibrationError(
+            'numbers need one reference: --topic for a topic of the recording, or --truth for a '
+            'CSV file with the column `time` and one for each number'
+        )
+    require('mcap', 'reading a recording')
+    from swarm_consensus.cli._sensors.recorded_numbers import recorded_numbers
+
+    target = number_target(swarm, subject)
+    reference = arguments.truth or arguments.topic
+    series = recorded_numbers(arguments.data, swarm, target, reference, _say)
+    study = study_numbers(swarm, target, *series)
+    for paragraph in number_report(study):
+        _say(paragraph)
+    print('', *yaml_lines(target, study.edits), '', sep='\n')
+    if study.has_failed:
+        _say(
+            f'{swarm.file.name} was not changed, since the errors in the test are larger than '
+            'these values allow. Record for longer, so that both halves have all conditions.'
+        )
+        return 1
+    _offer_edits(arguments, swarm, target, study.edits)
+    return 0
 
 
 def _is_filmed(arguments: argparse.Namespace, target: CalibrationTarget) -> bool:
@@ -284,13 +338,15 @@ def _calibrate_on_things(
 
 
 def _offer_edits(
-    arguments: argparse.Namespace, swarm: Swarm, target: CalibrationTarget, edits: Edits
+    arguments: argparse.Namespace, swarm: Swarm, target: EditedSubject, edits: Edits
 ) -> None:
     if not arguments.write:
         _say(f'Add the lines to {swarm.file.name}, or run this again with --write.')
         return
     write_edits(swarm, target, edits)
     print(f'The lines are now in {swarm.file.name}. If the robots are already running:')
+    if target.policy.numbers and target.classifiers:
+        print('  restart them with this file, for the `deviation`; then')
     print(f'  run `swarm tune {shlex.quote(arguments.file)}`')
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Sequence
-from functools import partial
 import os
 from pathlib import Path
 import sys
@@ -35,6 +34,7 @@ from swarm_consensus.features.fleet.site.zones import (
     file_zones,
     zone_summary,
 )
+from swarm_consensus.features.measurements.manifest import MEASUREMENT_NODE
 from swarm_consensus.inference.labels import abridged
 from swarm_consensus.operations.airtime_estimate import estimate_airtime
 from swarm_consensus.operations.file_findings import check_findings, start_warnings, warning_line
@@ -56,12 +56,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='FILE',
         help='run the models on this JPEG or PNG and print the results',
     )
+    parser.add_argument(
+        '--recording',
+        type=Path,
+        metavar='BAG',
+        help='try the `measurements`, and the models with a `window`, on this rosbag2',
+    )
     parser.add_argument('--nodes', action='store_true', help='print all settings of each node')
     parser.add_argument(
         '--running',
         action='store_true',
         help='compare the policies with those in force, even if no robot runs on this machine; '
-        'exit with 1 unless they are the same. Also report what fixed cameras see of each zone',
+        'exit with 1 unless they are the same. Also report what fixed cameras see of each zone, '
+        'and try the `measurements` and windows on their topics',
     )
     parser.add_argument(
         '--as',
@@ -125,13 +132,54 @@ def run(arguments: argparse.Namespace) -> int:
         for spec in specs:
             print()
             print(_node(spec), end='')
-    survey = partial(_print_coverage, zones)
+    return _check_with_robots(arguments, swarm, specs, zones, local)
+
+
+def _check_with_robots(
+    arguments: argparse.Namespace,
+    swarm: Swarm,
+    specs: Sequence[NodeSpec],
+    zones: Sequence[FileZone],
+    local: str | None,
+) -> int:
+    """Compare the file with a recording and with running robots; return the exit code."""
+    sensors = [x for x in specs if x.executable == MEASUREMENT_NODE or x.parameters.get('window')]
+    codes = [0]
+    if arguments.recording is not None:
+        codes.append(_check_recording(sensors, arguments.recording))
+
+    def survey(domains: Sequence[int | None]) -> None:
+        _print_coverage(zones, domains)
+        if sensors and arguments.recording is None:
+            # Imported late, since it needs ROS.
+            from swarm_consensus.cli._sensors.survey import check_running
+
+            # The last domain is that of the robots on this host; a station passes on no sensor.
+            codes.append(check_running(sensors, domains[-1]))
+
     if arguments.running:
-        return compare_with_running(swarm, arguments.robot or local, arguments.key_name, survey)
-    if local and swarm.subjects:
+        code = compare_with_running(swarm, arguments.robot or local, arguments.key_name, survey)
+        codes.append(code)
+    elif local and swarm.subjects:
         # A difference is only a warning, since a file is checked before it is applied.
         compare_with_running(swarm, local, arguments.key_name, survey)
-    return 0
+    return max(codes)
+
+
+def _check_recording(sensors: Sequence[NodeSpec], path: Path) -> int:
+    from swarm_consensus.cli._feed.formats import require
+    from swarm_consensus.cli._feed.source import FeedError
+    from swarm_consensus.cli._sensors.survey import check_recording
+    from swarm_consensus.operations.calibration.examples import CalibrationError
+
+    try:
+        if not sensors:
+            raise FeedError('--recording needs `measurements`, or a model with a `window`')
+        require('mcap', 'reading a recording')
+        return check_recording(sensors, path)
+    except (CalibrationError, FeedError) as error:
+        print(error, file=sys.stderr)
+        return 2
 
 
 def _zone_lines(swarm: Swarm, zones: Sequence[FileZone]) -> list[str]:

@@ -67,11 +67,12 @@ _LABELS_HINT = 'give the labels of the model with --labels, as a list or a file'
 # The settings without which a model that does not show them is refused.
 _STATED_OPTIONS = ('detector', 'activation', 'output_kind', 'normalisation')
 _MODEL_OPTIONS = (*_STATED_OPTIONS, 'detect', 'select', 'subject', 'labels', 'topic')
+_NUMBER_OPTIONS = ('numbers', 'tolerance', 'deviation')
 _SITE_OPTIONS = ('map', 'radius', 'footprint')
 _ROBOT_OPTIONS = ('namespace', 'timeout')
 _OPTIONS = (
     *('name', 'robots', 'network', 'hosts', 'model', 'nav2', 'from_robot'),
-    *(_SITE_OPTIONS + _MODEL_OPTIONS + _ROBOT_OPTIONS),
+    *(_SITE_OPTIONS + _MODEL_OPTIONS + _NUMBER_OPTIONS + _ROBOT_OPTIONS),
 )
 
 
@@ -134,7 +135,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     question.add_argument(
         '--select', help='comma-separated labels of a classifier: decide among these and `other`'
     )
-    parser.add_argument('--subject', help=f'what the model decides (default: {SUBJECT})')
+    question.add_argument(
+        '--numbers',
+        help='comma-separated names of numbers to agree on: those of a standard sensor on --topic, '
+        'or the outputs of --model',
+    )
+    parser.add_argument(
+        '--tolerance', help='with --numbers: the largest error of an answer; one, or one for each'
+    )
+    parser.add_argument(
+        '--deviation',
+        help='with --numbers: the standard deviation of a model, or of a sensor that states none',
+    )
+    parser.add_argument(
+        '--subject', help=f'what the model or the sensor decides (default: {SUBJECT})'
+    )
     parser.add_argument(
         '--labels',
         help="labels of the model's outputs, comma-separated or in a file, such as labels.txt or "
@@ -146,7 +161,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='the pixels on which the model was trained, if its files do not state them: '
         + '; '.join(f'{choice.value}: {text}' for choice, text in DESCRIPTIONS.items()),
     )
-    parser.add_argument('--topic', help=f'topic of the images (default: {DEFAULT_TOPIC})')
+    parser.add_argument(
+        '--topic', help=f'topic of the images (default: {DEFAULT_TOPIC}), or of the sensor'
+    )
     parser.add_argument('--nav2', action='store_true', help='drive to tasks with Nav2')
     parser.add_argument(
         '--map', type=file_name, metavar='FILE', help='Nav2 map file of the site; implies --nav2'
@@ -265,9 +282,31 @@ def _ask_options(arguments: argparse.Namespace, file: Path) -> None:
     arguments.nav2 = confirm('Do the robots drive to tasks with Nav2?')
 
 
+def _require_fitting_options(arguments: argparse.Namespace) -> None:
+    given = [key for key in (*_MODEL_OPTIONS, *_NUMBER_OPTIONS) if vars(arguments)[key]]
+    if not arguments.numbers:
+        for key in given:
+            if key in _NUMBER_OPTIONS or not arguments.model:
+                needed = '--numbers' if key in _NUMBER_OPTIONS else '--model'
+                raise ValueError(f'{_option(key)} needs {needed}')
+        return
+    allowed = (*_NUMBER_OPTIONS, 'subject', 'topic', 'normalisation' if arguments.model else '')
+    if others := [key for key in given if key not in allowed]:
+        raise ValueError(f'{_option(others[0])} cannot be given with --numbers')
+    for key in ('tolerance', 'deviation' if arguments.model else 'topic'):
+        if key not in given:
+            raise ValueError(f'--numbers needs {_option(key)}')
+
+
+def _floats(key: str, joined: str | None) -> tuple[float, ...]:
+    try:
+        return tuple(map(float, _listed(joined)))
+    except ValueError:
+        raise ValueError(f'{_option(key)} must be numbers with commas, such as 0.1,0.5') from None
+
+
 def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
-    if not arguments.model and (given := [x for x in _MODEL_OPTIONS if vars(arguments)[x]]):
-        raise ValueError(f'{_option(given[0])} needs --model')
+    _require_fitting_options(arguments)
     if arguments.detector and arguments.subject and not arguments.detect:
         raise ValueError('--subject is for a classifier; a detector has none without --detect')
     for option in _ROBOT_OPTIONS:
@@ -288,6 +327,9 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         detector=bool(arguments.detector or arguments.detect),
         detect=_listed(arguments.detect),
         select=_listed(arguments.select),
+        numbers=_listed(arguments.numbers),
+        tolerance=_floats('tolerance', arguments.tolerance),
+        deviation=_floats('deviation', arguments.deviation),
         subject=arguments.subject or SUBJECT,
         labels=_labels(arguments.labels or ''),
         topic=arguments.topic or DEFAULT_TOPIC,
@@ -330,9 +372,11 @@ def _with_model(
     path = _model_path(new.model, file) if new.model else None
     if path is None:
         return new, []
-    found = examine_model(path, new.labels, detector=new.detector)
+    found = examine_model(path, new.labels or new.numbers, detector=new.detector)
     given = {key: vars(arguments)[key] for key in _STATED_OPTIONS}
     stated = [stated_setting(key, word) for key, word in given.items() if word not in (None, AUTO)]
+    if found.is_detector and new.numbers:
+        raise ValueError('--numbers is for a regression; a detector takes --detect')
     if found.is_detector and arguments.output_kind:
         raise ValueError('--output-kind is for a classifier; a detector takes --activation')
     if found.is_detector and new.select:
@@ -442,7 +486,7 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     for doubt in models.doubtful:
         print(doubt, file=sys.stderr)
     labels = new.labels
-    if new.model and not new.detector and not new.select and not labels:
+    if new.model and not (new.detector or new.select or new.numbers or labels):
         # A laptop reads the file without the model, so the file must have the labels.
         found = swarm.subjects[new.subject].get('labels')
         labels = tuple(map(str, found)) if isinstance(found, list) else ()

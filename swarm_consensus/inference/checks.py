@@ -354,7 +354,7 @@ def _observers(swarm: Swarm) -> Values:
     """Return the parameter `observers`, without the subjects that all robots answer."""
     robots: dict[str, set[str]] = {}
     for robot in swarm.robots:
-        for node in (*robot.inference, *robot.detections):
+        for node in (*robot.inference, *robot.detections, *robot.measurements):
             for subject in answered_subjects(node.parameters):
                 robots.setdefault(subject, set()).add(robot.name)
     entries = [
@@ -389,7 +389,8 @@ def _cameras(robot: Robot) -> Values:
     """Return the parameter `cameras`."""
     nodes = (*robot.inference, *robot.detections)
     names = (name for node in nodes for name in grouped(node.parameters.get('detect', ())))
-    entries = [name for name in names if CAMERA_MARK in name]
+    sources = (node.parameters.get('source', '') for node in robot.measurements)
+    entries = [name for name in (*names, *sources) if CAMERA_MARK in name]
     return {'cameras': entries} if entries else {}
 
 

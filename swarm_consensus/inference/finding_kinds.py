@@ -32,6 +32,12 @@ FRAMES_LOST = FindingKind(
     meaning='most messages of a sensor are lost on the way to `inference_node`',
     fix='enlarge [the named buffer](sensors.md#large-messages)',
 )
+WINDOW_UNUSABLE = FindingKind(
+    'window-unusable',
+    FindingGroup.SENSORS,
+    meaning='the samples of [a window](topics.md#a-model-on-a-window) have gaps or a wrong rate',
+    fix='correct `fields` or `window`, or the rate of the driver',
+)
 PROVIDER_FALLBACK = FindingKind(
     'provider-fallback',
     FindingGroup.SENSORS,

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import FrameError, ModelError
+from swarm_consensus.inference.fields.windows import is_fields_first
 from swarm_consensus.inference.images.opencv import opencv
 from swarm_consensus.inference.images.placement import Placement, place
 from swarm_consensus.inference.images.resizing import ANTIALIASED, reduction_max, resize
@@ -293,6 +294,10 @@ class TensorPreprocessor:
 
     def __init__(self, spec: Spec, shape: Sequence[int], dtype: np.dtype[Any]) -> None:
         self.buffer: NDArray[Any] = np.zeros(shape, dtype)
+        self._target: NDArray[Any] = self.buffer.reshape(-1)
+        if spec.fields and is_fields_first(shape, len(spec.fields)):
+            # A window comes sample by sample.
+            self._target = self.buffer.reshape(len(spec.fields), -1).T
         self._factor, self._offset = affine(spec.mean, spec.std, spec.scale or 1.0)
 
     def write(self, values: NDArray[np.float32]) -> None:
@@ -307,7 +312,7 @@ class TensorPreprocessor:
                 f'(shape {list(self.buffer.shape)})'
             )
         result = values * self._factor + self._offset
-        np.copyto(self.buffer.reshape(-1), result, casting='unsafe')
+        np.copyto(self._target, result.reshape(self._target.shape), casting='unsafe')
 
 
 def affine(mean: Sequence[float], std: Sequence[float], scale: float) -> tuple[Floats, Floats]:

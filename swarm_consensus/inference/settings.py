@@ -63,6 +63,12 @@ class InferenceSettings(SettingsGroup):
     topic: Annotated[str, Option(tier='main')] = ''
     """Topic of the sensor, relative to the namespace. Empty: `image`, `image/compressed`, `scan` or
     `tensor`, depending on `input`."""
+    window: Annotated[float, Option(0.0, 3600.0, 's')] = 0.0
+    """Run the model on this much time of `fields`; its input gives the number of samples. The
+    `topic` may then have any type. In swarm.yaml it implies `input: tensor`. 0: on each message."""
+    fields: Annotated[tuple[str, ...], Option(may_be_single=True)] = ()
+    """With `window`: the numbers of each sample, such as `linear_acceleration.z`, in the order of
+    the model."""
     reliability: Literal['auto', 'best_effort', 'reliable'] = 'auto'
     """DDS reliability of the sensor subscription. `auto`: reliable if all publishers are, which
     large images need, otherwise best effort."""

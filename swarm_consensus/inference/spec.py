@@ -224,6 +224,7 @@ class Spec:
     deviation_from: DeviationSource = DeviationSource.SETTING
     deviation_output: str = ''
     rotate: str = AUTO
+    fields: tuple[str, ...] = ()
 
     @property
     def answers(self) -> tuple[str, ...]:

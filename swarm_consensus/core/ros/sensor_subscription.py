@@ -12,10 +12,11 @@ from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
-from rclpy.qos import HistoryPolicy, QoSPolicyKind, QoSProfile, ReliabilityPolicy
+from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSPolicyKind, QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.ros.managed import Polled
+from swarm_consensus.core.ros.offered_qos import matching_qos
 from swarm_consensus.core.ros.parameters import FOREIGN_PREFIX, NodeParameters
 from swarm_consensus.core.ros.qos import NO_EVENTS
 from swarm_consensus.core.ros.sensor_reader import SensorReader
@@ -33,6 +34,7 @@ class SensorSubscription:
         found, then reliable for as long as all of them are.
     :param settings: node parameters; a QoS override for reliability takes precedence.
     :param raw: whether the callback gets the serialized messages.
+    :param takes_latched: whether to get the last message of publishers that all keep it.
     """
 
     def __init__(
@@ -47,9 +49,11 @@ class SensorSubscription:
         settings: NodeParameters,
         group: CallbackGroup,
         raw: bool = False,
+        takes_latched: bool = False,
     ) -> None:
         self._node = node
         self._topic = topic
+        self._takes_latched = takes_latched
         self.topic_name: str = node.resolve_topic_name(topic)
         override = f'{FOREIGN_PREFIX}{self.topic_name}.subscription.reliability'
         overridden = settings.is_given(override)
@@ -61,12 +65,17 @@ class SensorSubscription:
         reader = receive if isinstance(receive, SensorReader) else None
         self._reader = reader
 
-        def subscribe(reliability: ReliabilityPolicy) -> Any:
+        def subscribe(*, is_reliable: bool, is_latched: bool) -> Any:
+            qos = QoSProfile(history=HistoryPolicy.KEEP_LAST, depth=depth)
+            if not is_reliable:
+                qos.reliability = ReliabilityPolicy.BEST_EFFORT
+            if is_latched:
+                qos.durability = DurabilityPolicy.TRANSIENT_LOCAL
             subscription = node.create_subscription(
                 message_type,
                 topic,
                 receive if reader is None else lambda _: None,
-                QoSProfile(history=HistoryPolicy.KEEP_LAST, depth=depth, reliability=reliability),
+                qos,
                 callback_group=group if reader is None else Polled(),
                 event_callbacks=NO_EVENTS,
                 qos_overriding_options=QoSOverridingOptions(kinds),
@@ -77,16 +86,17 @@ class SensorSubscription:
             return subscription
 
         self._subscribe = subscribe
-        self._subscription = subscribe(
-            ReliabilityPolicy.RELIABLE
-            if reliability == 'reliable'
-            else ReliabilityPolicy.BEST_EFFORT
-        )
+        self._subscription = subscribe(is_reliable=reliability == 'reliable', is_latched=False)
 
     @property
     def is_reliable(self) -> bool:
         """Return whether the subscription is reliable now."""
         return bool(self._subscription.qos_profile.reliability == ReliabilityPolicy.RELIABLE)
+
+    @property
+    def is_latched(self) -> bool:
+        """Return whether the subscription gets the last message of a publisher now."""
+        return bool(self._subscription.qos_profile.durability == DurabilityPolicy.TRANSIENT_LOCAL)
 
     @property
     def has_publisher(self) -> bool:
@@ -95,23 +105,27 @@ class SensorSubscription:
 
     def are_publishers_reliable(self) -> bool | None:
         """Return whether all publishers are reliable; None if there is none."""
+        offered = self._offered()
+        return None if offered is None else offered.reliability == ReliabilityPolicy.RELIABLE
+
+    def _offered(self) -> QoSProfile | None:
         # The query remaps the name.
         found = self._node.get_publishers_info_by_topic(self._topic)
-        if not found:
-            return None
-        return all(each.qos_profile.reliability == ReliabilityPolicy.RELIABLE for each in found)
+        return matching_qos([each.qos_profile for each in found], 1) if found else None
 
     def follow_publishers(self) -> None:
         """Resubscribe to match the publishers; a switch to best effort is final."""
-        if not self._follows or (reliable := self.are_publishers_reliable()) is None:
+        if not (self._follows or self._takes_latched) or (offered := self._offered()) is None:
             return
-        self._follows = reliable
-        if reliable == self.is_reliable:
+        reliable = self.is_reliable
+        if self._follows:
+            reliable = offered.reliability == ReliabilityPolicy.RELIABLE
+            self._follows = reliable
+        latched = self._takes_latched and offered.durability == DurabilityPolicy.TRANSIENT_LOCAL
+        if (reliable, latched) == (self.is_reliable, self.is_latched):
             return
         self.destroy()
-        self._subscription = self._subscribe(
-            ReliabilityPolicy.RELIABLE if reliable else ReliabilityPolicy.BEST_EFFORT
-        )
+        self._subscription = self._subscribe(is_reliable=reliable, is_latched=latched)
         how = 'reliably' if reliable else 'with best effort'
         self._node.get_logger().info(f'receiving {self.topic_name} {how}, to match its publishers')
 

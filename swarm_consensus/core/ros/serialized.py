@@ -112,17 +112,10 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
     """
     Parse a serialized belief, or return BeliefUnreadable.
 
-    :param now_ns: current ROS time, on the same clock as the stamp; a future stamp has age 0.
+    :param now_ns: current ROS time, on the clock of the stamp; a future stamp has a negative age.
     """
-    order = ORDERS.get(data[:2])
-    if order is None:
-        return BeliefUnreadable()
-    reader = CdrReader(data, order)
     try:
-        stamp_ns = reader.stamp_ns()
-        reader.text()  # frame
-        reader.text()  # robot
-        subject = reader.text()
+        reader, stamp_ns, subject = _open_evidence(data)
         labels = reader.texts()
         (told_hash,) = reader.numbers('Q', 8)
         log_likelihood = reader.floats()
@@ -138,7 +131,7 @@ def belief_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnrea
         # If a sender gives both labels and their hash, the labels take precedence.
         labels_hash=labels_hash(labels) if labels else int(told_hash),
         log_likelihood=log_likelihood,
-        age_ns=max(0, now_ns - stamp_ns),
+        age_ns=now_ns - stamp_ns,
     )
 
 
@@ -150,15 +143,8 @@ def measurement_from_serialized(
 
     :param policies: give the order of each subject's numbers. The runtime refuses other names.
     """
-    order = ORDERS.get(data[:2])
-    if order is None:
-        return BeliefUnreadable()
-    reader = CdrReader(data, order)
     try:
-        stamp_ns = reader.stamp_ns()
-        reader.text()  # frame
-        reader.text()  # robot
-        subject = reader.text()
+        reader, stamp_ns, subject = _open_evidence(data)
         names = reader.texts()
         values = _read_doubles(reader)
         deviations = _read_doubles(reader)
@@ -178,28 +164,33 @@ def measurement_from_serialized(
         subject=subject,
         labels_hash=numbers_hash(names),
         log_likelihood=measurement_row(values, deviations),
-        age_ns=max(0, now_ns - stamp_ns),
+        age_ns=now_ns - stamp_ns,
     )
 
 
 def zone_view_from_serialized(data: bytes, now_ns: int) -> BeliefSeen | BeliefUnreadable:
     """Parse a serialized ZoneView, or return BeliefUnreadable; see `belief_from_serialized`."""
-    order = ORDERS.get(data[:2])
-    if order is None:
-        return BeliefUnreadable()
-    reader = CdrReader(data, order)
     try:
-        stamp_ns = reader.stamp_ns()
-        reader.text()  # frame
-        reader.text()  # robot
-        subject = reader.text()
+        reader, stamp_ns, subject = _open_evidence(data)
         zone = _read_doubles(reader)
         cells = bytes(reader.octets())
     except (struct.error, ValueError):
         return BeliefUnreadable()
     if not zone or not cells:
         return BeliefUnreadable()
-    return zone_belief(subject, zone, cells, max(0, now_ns - stamp_ns))
+    return zone_belief(subject, zone, cells, now_ns - stamp_ns)
+
+
+def _open_evidence(data: bytes) -> tuple[CdrReader, int, str]:
+    """Read the stamp and the subject, with which all messages of evidence begin."""
+    order = ORDERS.get(data[:2])
+    if order is None:
+        raise ValueError('the encoding is unknown')
+    reader = CdrReader(data, order)
+    stamp_ns = reader.stamp_ns()
+    reader.text()  # frame
+    reader.text()  # robot
+    return reader, stamp_ns, reader.text()
 
 
 def _read_doubles(reader: CdrReader) -> tuple[float, ...]:

@@ -11,9 +11,9 @@ MANIFEST = Manifest(
         Executable(
             MEASUREMENT_NODE,
             'node',
-            validator='fields:measurement_reader',
-            publishes=('measurement', 'inference_status', 'diagnostics'),
-            subscribes=('flow',),
+            validator='readers:topic_reader',
+            publishes=('measurement', 'belief', 'inference_status', 'diagnostics'),
+            subscribes=('flow', 'tf', 'tf_static', 'amcl_pose', 'pose'),
             hosted='node:HostedMeasurementNode',
         ),
     ),

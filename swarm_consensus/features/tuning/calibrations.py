@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from swarm_consensus.core.decide.policy.fitted_keys import FITTED_KEYS, FittedKeys, FittedValue
+from swarm_consensus.core.decide.policy.fitted_keys import FITTED_KEYS, FittedKeys
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.features.rollout.protocol.table import RolloutTable
 from swarm_consensus.features.tuning.changes import DESPITE_LIARS, protected_subjects, quoted
@@ -118,7 +118,7 @@ class Calibrations:
                 return node
         return None
 
-    def _tuning(self, robot: str, node: NodeCalibration) -> dict[str, FittedValue]:
+    def _tuning(self, robot: str, node: NodeCalibration) -> dict[str, Any]:
         """Return the keys of the log that hold for a node: none if it has another model now."""
         row = self._tuned.get((robot, node.node))
         if row is None or row.fingerprint != node.fingerprint:

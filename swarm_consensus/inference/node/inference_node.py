@@ -14,7 +14,7 @@ import sys
 import time
 from typing import Any
 
-from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
+from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.task import Future
 from rclpy.time import Time
@@ -36,6 +36,7 @@ from swarm_consensus.inference.errors import (
     describe_error,
     with_model,
 )
+from swarm_consensus.inference.finding_kinds import WINDOW_UNUSABLE
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.background_engine import BackgroundEngine
 from swarm_consensus.inference.node.belief_rate import BeliefRate
@@ -307,16 +308,7 @@ class InferenceNode(ManagedNode):
             self, self._robot, self._subject, self._frames, tuple(grouped(values['detect']))
         )
         group = MutuallyExclusiveCallbackGroup()
-        self._input = SensorInput(
-            self,
-            source.message_type,
-            topic,
-            self._on_frame,
-            # Keep only the newest frame, or the newest per object if a tracker sends one for each.
-            depth=values['subjects_max'] if self._has_subject_per_frame_id else 1,
-            settings=self._settings,
-            group=group,
-        )
+        self._input = self._make_input(source, values, topic, group)
         self._rate = BeliefRate(
             self, group, self._robot, self._worker.set_rate_max, beliefs=not self._is_detector
         )
@@ -347,6 +339,31 @@ class InferenceNode(ManagedNode):
             clock=Clock(clock_type=ClockType.STEADY_TIME),
         )
         self._timer.cancel()
+
+    def _make_input(
+        self, source: Sensor, values: Mapping[str, Any], topic: str, group: CallbackGroup
+    ) -> SensorInput:
+        if values['window']:
+            from swarm_consensus.inference.node.any_type.window_input import WindowInput
+
+            return WindowInput(
+                self,
+                self._in_use.model.preprocessor.buffer.size // len(values['fields']),
+                self._on_frame,
+                self._frames.restart_input_timeout,
+                settings=self._settings,
+                group=group,
+            )
+        return SensorInput(
+            self,
+            source.message_type,
+            topic,
+            self._on_frame,
+            # Keep only the newest frame, or the newest per object if a tracker sends one for each.
+            depth=values['subjects_max'] if self._has_subject_per_frame_id else 1,
+            settings=self._settings,
+            group=group,
+        )
 
     def _log_ready(self, model: Network) -> None:
         assert self._input is not None and self._status is not None
@@ -397,6 +414,8 @@ class InferenceNode(ManagedNode):
         blind = self._camera.examine()
         switch = self._model_topics.switch
         dropping = blind.text if blind and self._camera.is_dropping(blind) else ''
+        if missing is not None and missing.code == WINDOW_UNUSABLE.code:
+            dropping = missing.text
         if switch is not None and switch.is_outdated(self._loaded.model):
             dropping = dropping or 'it waits for the model file that the swarm has chosen'
         report = InferenceReport(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
@@ -24,13 +25,14 @@ class SensorInput:
     """
     Receives frames from construction until `destroy`; call `examine` for each report.
 
+    :param message_type: None waits for `subscribe`.
     :param receive: as for `SensorReader`.
     """
 
     def __init__(
         self,
         node: ManagedNode,
-        message_type: type,
+        message_type: type | None,
         topic: str,
         receive: Callable[[TakenMessage], bool],
         *,
@@ -39,7 +41,7 @@ class SensorInput:
         group: CallbackGroup,
     ) -> None:
         self._node = node
-        self._is_raw_image = message_type.__name__ == 'Image'
+        self._is_raw_image = message_type is not None and message_type.__name__ == 'Image'
         self._loss = FrameLoss()
         self._totals = FrameCounts()
         self._silent_topics = SilentTopics(node)
@@ -47,17 +49,24 @@ class SensorInput:
         self._can_use_udp = shared_memory.can_switch_to_udp()
         values: Any = settings.values
         self.reader = SensorReader(node.context, receive, node.raise_in_executor)
-        self._subscription = SensorSubscription(
+        self.topic_name: str = node.resolve_topic_name(topic)
+        self._make_subscription = partial(
+            SensorSubscription,
             node,
-            message_type,
-            topic,
-            self.reader,
+            topic=topic,
+            receive=self.reader,
             depth=depth,
             reliability=values['reliability'],
             settings=settings,
             group=group,
         )
-        self.topic_name = self._subscription.topic_name
+        self._subscription: SensorSubscription | None = None
+        if message_type is not None:
+            self.subscribe(message_type)
+
+    def subscribe(self, message_type: type) -> None:
+        """Begin to receive; there must be no subscription."""
+        self._subscription = self._make_subscription(message_type)
 
     def set_input_timeout(self, timeout_s: float) -> None:
         """Take frames often enough that a pause does not look like a silent sensor."""
@@ -70,8 +79,9 @@ class SensorInput:
         :param received: the number of frames so far.
         :param is_silent: whether no frame has arrived for `input_timeout`.
         """
-        self._subscription.follow_publishers()
-        if not self._subscription.has_publisher:
+        if self._subscription is not None:
+            self._subscription.follow_publishers()
+        if self._subscription is None or not self._subscription.has_publisher:
             self._loss = FrameLoss()
             self._absence = self._silent_topics.finding(self.topic_name) if is_silent else None
             return self._absence
@@ -93,7 +103,9 @@ class SensorInput:
 
     def destroy(self) -> None:
         """Unsubscribe."""
-        self._subscription.destroy()
+        if self._subscription is not None:
+            self._subscription.destroy()
+            self._subscription = None
 
     def _count(self, received: int) -> None:
         before = self._totals
@@ -110,6 +122,7 @@ class SensorInput:
         )
 
     def _path(self) -> SensorPath:
+        assert self._subscription is not None
         return SensorPath(
             topic=self.topic_name,
             is_raw_image=self._is_raw_image,

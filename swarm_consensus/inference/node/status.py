@@ -13,7 +13,7 @@ from swarm_consensus.core.health.finding_kinds import TOPIC_SILENT
 from swarm_consensus.core.ros.inference_status import BLIND, inference_status
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import findings_value
-from swarm_consensus.inference.finding_kinds import FRAMES_LOST, PROVIDER_FALLBACK
+from swarm_consensus.inference.finding_kinds import FRAMES_LOST, PROVIDER_FALLBACK, WINDOW_UNUSABLE
 from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, status_values
 from swarm_consensus.inference.node.statistics import Counters, DurationWindow
 
@@ -128,8 +128,9 @@ class InferenceStatusTopics:
             self._status_publisher.publish(inference_status(_for_presence(status, report), subject))
         self._log_level_change(status, report)
         self.log_new_findings([each for each in result.findings if each.code in _LOGGED_ONCE])
-        if report.blind in result.findings:
-            self._frames.warn(str(report.blind))
+        for finding in result.findings:
+            if finding is report.blind or finding.code == WINDOW_UNUSABLE.code:
+                self._frames.warn(str(finding))
 
     def log_new_findings(self, findings: Sequence[Finding]) -> None:
         """Log those findings that the last call did not have."""

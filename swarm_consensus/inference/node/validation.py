@@ -14,6 +14,7 @@ from typing import Any
 from swarm_consensus.core.base.graph.topic_names import validate_topic
 from swarm_consensus.core.decide.values.zones import zone_grid
 from swarm_consensus.inference.errors import ModelError, with_model
+from swarm_consensus.inference.fields.paths import field_path
 from swarm_consensus.inference.image_topics import camera_info_topic, places_topic
 from swarm_consensus.inference.label_files import looks_like_file, read_label_file
 from swarm_consensus.inference.spec import Spec, spec_from
@@ -51,6 +52,7 @@ def validate_inference(values: Mapping[str, Any]) -> Spec:
     except ModelError as error:
         raise ValueError(with_model(error, str(values['model']))) from None
     validate_topic('topic', values['topic'])
+    _check_window(values)
     _check_zones(values)
     if values['places'] != 'none':
         if not detects:
@@ -59,6 +61,16 @@ def validate_inference(values: Mapping[str, Any]) -> Spec:
         validate_topic('places_topic', places_topic(values))
         validate_topic('places_camera_info', camera_info_topic(values))
     return spec
+
+
+def _check_window(values: Mapping[str, Any]) -> None:
+    if bool(values['window']) != bool(values['fields']):
+        given, lacking = ('window', 'fields') if values['window'] else ('fields', 'window')
+        raise ValueError(f'{given} needs {lacking}, for a model on the last samples of a topic')
+    for text in values['fields']:
+        field_path(text)
+    if values['window'] and (values['input'] != 'tensor' or not values['topic']):
+        raise ValueError("window needs the sensor's topic, and `input: tensor`")
 
 
 def _check_zones(values: Mapping[str, Any]) -> None:

@@ -17,7 +17,7 @@ def shared_sensors(swarm: Swarm, *, of_detectors: bool) -> Iterator[str]:
     for robot in swarm.robots:
         # On the other links a graph ends at its computer, so equal names are different topics.
         graph = '' if swarm.network.link == 'shared' else robot.host or robot.name
-        for node in (*robot.inference, *robot.detections):
+        for node in (*robot.inference, *robot.detections, *robot.measurements):
             topic = str(node.parameters.get('topic', ''))
             if topic.startswith('/') and bool(node.parameters.get('detect')) == of_detectors:
                 for subject in answered_subjects(node.parameters):

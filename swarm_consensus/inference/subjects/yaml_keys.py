@@ -48,6 +48,9 @@ _ANSWER_KEYS = ('detect', 'select', 'labels', 'numbers')
 
 # The sections whose nodes can answer a subject with `detect`.
 _DETECTORS = ('inference', 'detections')
+# The section whose nodes answer the one subject that they name, from the fields of a topic.
+TOPICS = 'measurements'
+_SOURCES = (*_DETECTORS, TOPICS)
 
 _Subjects = Mapping[str, EntryDraft]
 
@@ -119,11 +122,20 @@ def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
     unnamed = [name for name in subjects if name not in named]
     answered = {node.path: _subjects_to_detect(node, unnamed, subjects) for node in nodes}
     cameras = Counter(name for names in answered.values() for name in names)
+    others = (x for key in robot.nodes for x in robot.nodes[key] if not answered.get(x.path))
+    sources = cameras + Counter(_word(node, 'subject') for node in others)
+
+    def source(name: str, node: EntryDraft) -> str:
+        return f'{name}{CAMERA_MARK}{text(node.name)}' if sources[name] > 1 else name
+
+    def of_topic(node: EntryDraft) -> EntryDraft:
+        name = _word(node, 'subject')
+        has_numbers = _asked(subjects.get(serving(subjects, name)), 'numbers')
+        return node if has_numbers else node.with_defaults({'source': source(name, node)})
 
     def completed(node: EntryDraft, key: str) -> EntryDraft:
-        camera = f'{CAMERA_MARK}{text(node.name)}'
         detect = [
-            f'{name}{camera if cameras[name] > 1 else ""}={label}'
+            f'{source(name, node)}={label}'
             for name in answered[node.path]
             for label in _asked(subjects[serving(subjects, name)], 'detect')
         ]
@@ -131,15 +143,18 @@ def _robot_with_questions(robot: RobotDraft, subjects: _Subjects) -> RobotDraft:
             return node.with_defaults({'detect': detect})
         if detect:
             asked = {
-                f'{name}{camera if cameras[name] > 1 else ""}': subjects[serving(subjects, name)]
+                source(name, node): subjects[serving(subjects, name)]
                 for name in answered[node.path]
             }
             polygons = polygon_parameters(asked)
             return node.with_defaults({'task': 'detection', 'detect': detect, **polygons})
         select = _asked(subjects.get(serving(subjects, _word(node, 'subject'))), 'select')
+        if 'window' in node.settings and node.settings['window'].value:
+            node = node.with_defaults({'input': 'tensor'})
         return node.with_defaults({'select': list(select)} if select else {})
 
     lists = {key: tuple(completed(node, key) for node in robot.nodes[key]) for key in _DETECTORS}
+    lists[TOPICS] = tuple(map(of_topic, robot.nodes[TOPICS]))
     return replace(robot, nodes={**robot.nodes, **lists})
 
 
@@ -158,7 +173,7 @@ def _cameras_of(
     return [
         (key, answered)
         for robot in robots
-        for key in _DETECTORS
+        for key in _SOURCES
         for node in robot.nodes[key]
         for answered in _subjects_of(node)
         if serving(subjects, answered) == name
@@ -166,12 +181,13 @@ def _cameras_of(
 
 
 def _detected_subjects(robot: RobotDraft) -> Iterator[str]:
-    for node in (node for key in _DETECTORS for node in robot.nodes[key]):
+    for node in (node for key in _SOURCES for node in robot.nodes[key]):
         yield from _subjects_of(node)
 
 
 def _subjects_of(node: EntryDraft) -> tuple[str, ...]:
-    return answered_subjects(plain_values(node.settings)) if _asked(node, 'detect') else ()
+    is_source = _asked(node, 'detect') or _word(node, 'source')
+    return answered_subjects(plain_values(node.settings)) if is_source else ()
 
 
 def _resolved(subject: EntryDraft, observers: int, robots: int, state: ReadingState) -> EntryDraft:
@@ -247,14 +263,14 @@ def cameras_are_distinct(draft: SwarmDraft) -> Iterator[Problem]:
     """Check that no topic gives a robot two sightings, which would add up."""
     for robot in draft.robots:
         first: dict[tuple[object, ...], str] = {}
-        for key in _DETECTORS:
+        for key in _SOURCES:
             for node in robot.nodes[key]:
-                if _asked(node, 'detect') and CAMERA_MARK in _word(node, 'subject'):
+                if _subjects_of(node) and CAMERA_MARK in _word(node, 'subject'):
                     yield Problem(node.line, f'{node.path}.subject cannot contain "{CAMERA_MARK}"')
                 topic = _word(node, 'topic') or PICTURES.get(_word(node, 'input') or 'image', '')
                 topic = topic if topic.startswith('/') else f'{text(robot.namespace)}/{topic}'
                 for name in _subjects_of(node):
-                    view = (name, topic, _asked(node, 'crop'))
+                    view = (name, topic, _asked(node, 'crop'), _asked(node, 'fields'))
                     if (other := first.setdefault(view, node.path)) != node.path:
                         message = f'{other} reads the same topic already, so it would count twice'
                         yield Problem(node.line, f'{node.path}: {message} for "{name}"')

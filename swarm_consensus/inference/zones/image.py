@@ -8,12 +8,10 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from swarm_consensus.core.base.geometry.rigid import Floats, Transform
+from swarm_consensus.core.base.geometry.uncertainty import FIXED_DEVIATIONS
 from swarm_consensus.inference.places.camera import Camera
 from swarm_consensus.inference.zones.sight import RANGE_MAX_M, Flags, Walls, nearest_hits_m
 
-# The least errors of a pose: that of a measured mount, and that of a localized robot.
-FIXED_DEVIATIONS = (0.02, 0.005)
-MOVING_DEVIATIONS = (0.05, 0.02)
 HEIGHTS_M = {'person': 1.7}
 OTHER_HEIGHT_M = 0.5
 

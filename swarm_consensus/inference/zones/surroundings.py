@@ -6,17 +6,21 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-import math
 
 import numpy as np
 
 from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.geometry.transforms import NoTransformError, TransformBuffer
+from swarm_consensus.core.base.geometry.uncertainty import (
+    FIXED_DEVIATIONS,
+    MOVING_DEVIATIONS,
+    pose_deviations,
+)
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decide.values.zones import ZONE_FRAME
 from swarm_consensus.inference.places.camera import Camera
-from swarm_consensus.inference.zones.image import FIXED_DEVIATIONS, MOVING_DEVIATIONS, PosedImage
+from swarm_consensus.inference.zones.image import PosedImage
 from swarm_consensus.inference.zones.sight import Walls
 
 # A scan counts for an image that is at most this much older or newer.
@@ -81,12 +85,7 @@ class CameraSurroundings:
 
     def set_covariance(self, covariance: Sequence[float]) -> None:
         """Take the 6 x 6 covariance of the robot's pose, in rows."""
-        xx, xy, yy, yaw = (float(covariance[index]) for index in (0, 1, 7, 35))
-        variances = ((xx + yy) / 2 + math.hypot((xx - yy) / 2, xy), yaw)
-        # An invalid covariance leaves the robot without evidence.
-        position_m, heading = (math.sqrt(x) if 0.0 <= x < math.inf else 1e3 for x in variances)
-        least_m, least_heading = MOVING_DEVIATIONS
-        self._deviations = max(position_m, least_m), max(heading, least_heading)
+        self._deviations = pose_deviations(covariance)
 
     def posed(self, image: DetectedImage) -> PosedImage:
         """

@@ -93,8 +93,8 @@ def _problems(
         yield f'{key} needs `detect`, which says what to look for in it'
     if any(section != 'inference' for section, _ in cameras):
         yield (
-            f'{key} needs a model under `inference`; give each entry of `detections` another '
-            '`subject`'
+            f'{key} needs a model under `inference`; give each entry of `detections` or '
+            '`measurements` another `subject`'
         )
     if key == 'image_zone':
         if problem := corners_problem(_corners(subject, key)):

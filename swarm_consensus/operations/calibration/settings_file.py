@@ -11,20 +11,37 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 import json
 import stat
-from typing import Any
+from typing import Any, Protocol
 
 import yaml
 
 from swarm_consensus.core.base.typed_text import NotUtf8Error, decode_text
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.operations.calibration.examples import CalibrationError
 from swarm_consensus.operations.calibration.study import Study
-from swarm_consensus.operations.calibration.target import CalibrationTarget, KeyPath, KeyValues
+from swarm_consensus.operations.calibration.target import ClassifierEntry, KeyPath, KeyValues
 
 Edits = Mapping[KeyPath, KeyValues]
+
+
+class EditedSubject(Protocol):
+    """A subject and the entries that get fitted keys, as in `CalibrationTarget`."""
+
+    @property
+    def policy(self) -> Policy:
+        """The subject."""
+
+    @property
+    def robots(self) -> tuple[str, ...]:
+        """The names of all robots."""
+
+    @property
+    def classifiers(self) -> tuple[ClassifierEntry, ...]:
+        """The entries."""
 
 
 def edits_of(study: Study, corrections: Sequence[KeyValues]) -> Edits:
@@ -44,7 +61,7 @@ def edits_of(study: Study, corrections: Sequence[KeyValues]) -> Edits:
     return edits
 
 
-def yaml_lines(target: CalibrationTarget, edits: Edits) -> list[str]:
+def yaml_lines(target: EditedSubject, edits: Edits) -> list[str]:
     """Return the lines that the user adds to swarm.yaml."""
     lines = []
     for entry in target.classifiers:
@@ -60,7 +77,7 @@ def yaml_lines(target: CalibrationTarget, edits: Edits) -> list[str]:
     return lines
 
 
-def write_edits(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> None:
+def write_edits(swarm: Swarm, target: EditedSubject, edits: Edits) -> None:
     """
     Set the values in the swarm's file.
 
@@ -90,7 +107,7 @@ def write_edits(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> None:
         replacement.write(byte_order_mark + text.encode())
 
 
-def _expected(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> Swarm:
+def _expected(swarm: Swarm, target: EditedSubject, edits: Edits) -> Swarm:
     robots = list(swarm.robots)
     for entry in target.classifiers:
         for index in entry.robots:

@@ -37,7 +37,7 @@ NEITHER = -1
 # The time from an image to its belief.
 MODEL_S = 0.1
 # The robots find each other and a leader before the first image.
-_BOOT_S = 5.0
+BOOT_S = 5.0
 
 
 @value
@@ -103,7 +103,7 @@ def play_scores(
     subscribers = Subscribers(swarm.world)
 
     def world_ns(time_s: float) -> int:
-        return round((_BOOT_S + time_s) * SECOND)
+        return round((BOOT_S + time_s) * SECOND)
 
     for camera in cameras:
         source = f'{subject}{CAMERA_MARK}{camera.name}' if camera.name else subject

@@ -26,6 +26,7 @@ HEADINGS = {
     'label': ('true label', 'truth', 'label', 'class'),
     'thing': ('thing', 'instance', 'subject'),
     'robot': ('robot',),
+    'time': ('time', 'time s', 'seconds', 't', 'stamp', 'timestamp'),
     'start': ('start', 'begin', 'from'),
     'end': ('end', 'stop', 'to', 'until'),
 }

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import fields, replace
 from itertools import product
 from pathlib import Path
@@ -56,7 +56,7 @@ class ClassifierEntry:
     """
     A classifier, or a detector, that some robots run with the same settings.
 
-    :param section: `inference`, or `detections` for the user's own detector.
+    :param section: `inference`, `detections` for the user's own detector, or `measurements`.
     :param values: the parameters of its node, with defaults.
     :param robots: indices into `CalibrationTarget.robots`.
     """
@@ -234,7 +234,7 @@ def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
             served = (serving(swarm.subjects, x) for x in answered_subjects(node.parameters))
             if policy.name not in served:
                 continue
-            path = _key_path(draft)
+            path = key_path(draft, _BELIEF_KEYS)
             values = {**defaults, **node.parameters}
             if not values['detect'] and has_subject_labels(values):
                 values['labels'] = list(policy.labels)
@@ -243,12 +243,12 @@ def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
     return tuple(entries.values())
 
 
-def _key_path(node: EntryDraft) -> KeyPath:
-    """Return the path of a robot's overrides if they change its beliefs, or else of the entry."""
+def key_path(node: EntryDraft, keys: Container[str]) -> KeyPath:
+    """Return the path of a robot's overrides if they have one of the keys, or else of the entry."""
     overrides = (
         setting.path.rpartition('.')[0]
         for key, setting in node.settings.items()
-        if key in _BELIEF_KEYS and setting.path.startswith('robots')
+        if key in keys and setting.path.startswith('robots')
     )
     steps = re.findall(r'\w+', next(overrides, node.path))
     return tuple(int(step) if step.isdigit() else step for step in steps)

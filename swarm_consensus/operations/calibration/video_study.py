@@ -65,7 +65,7 @@ class VideoRun:
         self, swarm: Swarm, target: CalibrationTarget, periods: Sequence[LabelledPeriod], note: Note
     ) -> None:
         self._swarm = swarm
-        self._robots = _virtual_robots(swarm)
+        self._robots = virtual_robots(swarm)
         self._target = target
         self._periods = periods
         self._note = note
@@ -110,7 +110,7 @@ def _cameras(swarm: Swarm, subject: str) -> Iterator[tuple[str, str]]:
                     yield robot.name, name
 
 
-def _virtual_robots(swarm: Swarm) -> tuple[RobotSettings, ...]:
+def virtual_robots(swarm: Swarm) -> tuple[RobotSettings, ...]:
     """Return the robots without their missions and keys, which this computer may lack."""
     # At the level `agreed`, keys change the fault model.
     if all(values.get('level') != 'agreed' for values in swarm.subjects.values()):

@@ -65,6 +65,7 @@ class NewSwarm:
     :param weight_files: its external weights, relative to its directory.
     :param detect: the labels for the subject of a detector; () for no subject.
     :param select: the labels for the subject of a classifier; () for all.
+    :param numbers: those of a subject that the model, or else the topic, measures.
     :param labels_file: replaces `labels` if there are many.
     :param map: the site's map as swarm.yaml names it; '' for none.
     :param shape: of the robots; needed with a map.
@@ -82,6 +83,9 @@ class NewSwarm:
     detector: bool = False
     detect: tuple[str, ...] = ()
     select: tuple[str, ...] = ()
+    numbers: tuple[str, ...] = ()
+    tolerance: tuple[float, ...] = ()
+    deviation: tuple[float, ...] = ()
     subject: str = SUBJECT
     labels: tuple[str, ...] = ()
     labels_file: str = ''
@@ -105,7 +109,7 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
         [_line(f'swarm: {_scalar(new.name)}', 'robots of one swarm work together'), *_robots(new)],
         _network(new) if new.network else [],
         _members(operator_key) if operator_key else [],
-        _model(new),
+        _numbers(new) if new.numbers else _model(new),
         _nav2(new.robot) if new.nav2 else [],
         _site(new) if new.map else [],
         [_line('simulation: {controller: mppi}', "Nav2's default")] if new.right_of_way else [],
@@ -188,6 +192,31 @@ def _model(new: NewSwarm) -> list[str]:
         'subjects:',
         f'  {_scalar(new.subject)}:',
         *answers,
+    ]
+
+
+def _numbers(new: NewSwarm) -> list[str]:
+    source = [
+        _line(f'  - subject: {_scalar(new.subject)}', 'what is measured'),
+        _line(f'    topic: {_scalar(new.topic)}', 'in the namespace of each robot'),
+    ]
+    deviation = _line('    #deviation: 0.1', 'needed if the messages have no variance')
+    if new.deviation:
+        deviation = _line(f'    deviation: {list(new.deviation)}', '`swarm calibrate` fits it')
+    if new.model:
+        source += [
+            _line(f'    model: {_scalar(new.model)}', 'relative to this file, or absolute'),
+            _line('    task: regression', 'its outputs are the numbers'),
+            *map(_model_line, new.model_settings),
+        ]
+    return [
+        'inference:' if new.model else 'measurements:',
+        *source,
+        deviation,
+        'subjects:',
+        f'  {_scalar(new.subject)}:',
+        f'    numbers: {_list(new.numbers)}',
+        _line(f'    tolerance: {list(new.tolerance)}', 'the largest error of a DECIDED answer'),
     ]
 
 

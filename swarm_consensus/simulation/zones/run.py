@@ -10,13 +10,14 @@ from random import Random
 import numpy as np
 
 from swarm_consensus.core.base.geometry.rigid import Floats
+from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.beliefs.messages import zone_belief
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.inference.zones.camera import ZoneCamera
-from swarm_consensus.inference.zones.image import MOVING_DEVIATIONS, PosedImage
+from swarm_consensus.inference.zones.image import PosedImage
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_consensus.simulation.subscribers import Subscribers

@@ -14,9 +14,10 @@ import numpy as np
 
 from swarm_consensus.core.base.geometry.occupancy import OCCUPIED, grid_of_walls
 from swarm_consensus.core.base.geometry.rigid import Floats, Transform
+from swarm_consensus.core.base.geometry.uncertainty import FIXED_DEVIATIONS
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.inference.places.camera import Camera, CameraCalibration
-from swarm_consensus.inference.zones.image import FIXED_DEVIATIONS, PosedImage
+from swarm_consensus.inference.zones.image import PosedImage
 from swarm_consensus.inference.zones.sight import RANGE_MAX_M, Flags, Walls
 
 ROOM_M = np.array([12.0, 8.0])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from swarm_consensus.core.decide.fusion.number_fusion import OUTLIER_DEVIATIONS
-from swarm_consensus.core.decide.values.estimates import NumberEstimate, Quantity
+from swarm_consensus.core.decide.values.estimates import NumberEstimate, Quantity, quantities_at
 from swarm_consensus.features.event_log.protocol.evidence import VoteRecord, measurement_text
 from swarm_consensus.views.evidence.explanation import (
     PolicyCheck,
@@ -39,10 +39,11 @@ def measurement_testimony(
 ) -> Testimony:
     """Return a robot's report; it dissents if neither its error nor the tolerance explains it."""
     details = []
+    quantities = quantities_at(quantities, estimates)
     for quantity, number, estimate in zip(quantities, vote.measured, estimates, strict=False):
         distance = quantity.distance(number.value, estimate.value)
         if distance > max(OUTLIER_DEVIATIONS * number.deviation, quantity.tolerance):
-            details.append(f'{number.name} is {distance:.3g} from the answer')
+            details.append(f'{number.name} is {quantity.shown(distance, digits=3)} from the answer')
     stance = Stance.DISSENTS if details else Stance.AGREES
     if vote.weight != 1:
         details.append(f'weight {vote.weight:g}')
@@ -70,10 +71,10 @@ def tolerance_checks(
     quantities: Sequence[Quantity], estimates: Sequence[NumberEstimate]
 ) -> Iterator[PolicyCheck]:
     """Yield the margin of each number, compared with its tolerance."""
-    for quantity, estimate in zip(quantities, estimates, strict=False):
+    for quantity, estimate in zip(quantities_at(quantities, estimates), estimates, strict=False):
         yield PolicyCheck(
             f'Margin of {quantity.name}',
-            demanded=f'± {quantity.tolerance:g}',
-            reached=f'± {estimate.margin:g}',
+            demanded=f'± {quantity.shown(quantity.tolerance)}',
+            reached=f'± {quantity.shown(estimate.margin)}',
             met=estimate.margin <= quantity.tolerance,
         )

@@ -28,6 +28,7 @@ from swarm_consensus.core.decide.values.estimates import (
     estimates_for,
     format_estimates,
     parse_estimates,
+    quantities_at,
 )
 from swarm_consensus.core.decide.values.timers import SubjectTimers
 from swarm_consensus.core.decide.values.types import Decision, Status
@@ -149,7 +150,7 @@ def _check(held: _Held | None, basis: _Basis, policy: Policy, now_ns: int) -> _C
     estimates = estimates_for(policy.numbers, newest)
     if not len(estimates_for(policy.numbers, decided)) == len(estimates) == len(drifts) > 0:
         return None
-    table = list(map(_Measured, policy.numbers, estimates, drifts))
+    table = list(map(_Measured, quantities_at(policy.numbers, estimates), estimates, drifts))
     new = _new_numbers(decided, table, now_ns)
     if held is not None and held.decided == decided:
         kept = _Checked(held, basis, _due_ns(held, new, table, policy.deadline_ns))

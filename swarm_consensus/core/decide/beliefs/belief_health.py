@@ -42,6 +42,7 @@ TOLD_NS = 30 * SECOND
 REASON_REPEAT_NS = 5 * SECOND
 REASON_AGE_MAX_NS = 3 * REASON_REPEAT_NS
 REASON_CHARACTERS_MAX = 200
+SUBJECTS_PER_REASON_MAX = 16
 # Stale beliefs are reported only after this long without an accepted one.
 AGED_NS = SECOND
 # A problem without a subject is cleared if it has not recurred for this long.
@@ -62,12 +63,14 @@ _DIFFERS = (EvidenceResult.WRONG_LABELS, EvidenceResult.BAD_VALUES)
 @value
 class NoEvidence:
     """
-    Notification that the sender has no usable evidence, or has some again.
+    Notification that the sender has no usable evidence on some subjects, or has some again.
 
     :param reason: short reason; '' if the sender has evidence again.
+    :param subjects: the names of their policies.
     """
 
     reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)]
+    subjects: Annotated[tuple[str, ...], Bounds(length_max=SUBJECTS_PER_REASON_MAX)]
 
 
 @dataclass(slots=True)
@@ -143,17 +146,18 @@ class BeliefHealth:
         self._others: dict[str, _PeerState] = {}
         self._inference_updates: dict[str, tuple[BeliefProblem | None, int]] = {}
         self._alive: Collection[str] = ()
-        # Each peer's reported reason for having no evidence, and the time of the report.
-        self._reasons: dict[str, tuple[str, int]] = {}
-        # This robot's last announced reason, and when it was sent.
-        self._reason = ''
+        # By peer and policy, the reported reason for having no evidence, and when it arrived.
+        self._reasons: dict[tuple[str, str], tuple[str, int]] = {}
+        # By policy, why a sound sensor of this robot has nothing to measure.
+        self._idle: dict[str, str] = {}
+        # By policy, this robot's reasons; those that it last announced, and when.
+        self._own_reasons: dict[str, str] = {}
+        self._announced: dict[str, str] = {}
         self._stretch = 1
         self._reason_ns = 0
         self._now_ns = 0
         # Kind of each problem already reported to the operator, by topic.
         self._logged: dict[str, str] = {}
-        # The status for tables under each policy; `sees` is the worst.
-        self._states: dict[str, str] = {}
         self.shared = shared_subjects(config.cameras)
         self.sees = NOTHING
         self.problems: tuple[str, ...] = ()
@@ -223,6 +227,7 @@ class BeliefHealth:
             brief, _, advice = update.problem.partition(': ')
             trouble = BeliefProblem('told', brief, advice) if brief else None
             self._inference_updates[policy.name] = trouble, now_ns
+            self._idle[policy.name] = update.idle
 
     # -- reports -----------------------------------------------------------------------------------
 
@@ -238,6 +243,7 @@ class BeliefHealth:
         problems: list[str] = []
         # Rank of each state: problems first, worst first, then the healthy state.
         states: dict[str, int] = {}
+        reasons: dict[str, str] = {}
         for name in sorted({*self._own, *self._inference_updates, *self._others}):
             own = self._own_problem_under_policy(name, now_ns)
             differs = self._label_mismatch(name)
@@ -251,7 +257,10 @@ class BeliefHealth:
             ]
             state, order = self._subject_status(name, own or reported or differs, now_ns)
             states[state] = order
-            self._states[name] = state
+            reasons[name] = state if is_blind(state) else self._idle.get(name, '')
+        # A problem without a subject, such as a misspelled name, may be the cause too.
+        unnamed = reasons.pop('', '')
+        self._own_reasons = {x: why or unnamed for x, why in reasons.items() if why or unnamed}
         self.problems = tuple(problems)
         self.sees = min(states, key=lambda state: states[state], default=NOTHING)
         self._log_changes(troubles, outputs)
@@ -278,34 +287,43 @@ class BeliefHealth:
     def _no_evidence_reason(self, robot: str, policy: Policy) -> str:
         """Return why a robot has no evidence, or '' if the reason is unknown."""
         if robot == self._robot:
-            # A problem without a subject, such as a misspelled name, may be the cause too.
-            states = (self._states.get(name, NOTHING) for name in (policy.name, ''))
-            return next(filter(is_blind, states), '')
+            return self._own_reasons.get(policy.name, '')
         if robot not in self._alive:
             return 'not heard'
-        reason, received_ns = self._reasons.get(robot, ('', 0))
+        reason, received_ns = self._reasons.get((robot, policy.name), ('', 0))
         return reason if self._now_ns - received_ns <= REASON_AGE_MAX_NS * self._stretch else ''
 
     # -- peer messages -----------------------------------------------------------------------------
 
-    def take_due_message(self, now_ns: int, stretch: int = 1) -> NoEvidence | None:
-        """Return the message to broadcast now, if any; see `Overlay` for `stretch`."""
+    def take_due_messages(self, now_ns: int, stretch: int = 1) -> list[NoEvidence]:
+        """Return the messages to broadcast now; see `Overlay` for `stretch`."""
         self._stretch = stretch
-        reason = self.sees[:REASON_CHARACTERS_MAX] if is_blind(self.sees) else ''
-        # Ignore changes in numbers, such as elapsed times.
-        same = _NUMBERS.sub('', reason) == _NUMBERS.sub('', self._reason)
-        if same and (not reason or now_ns - self._reason_ns < REASON_REPEAT_NS * stretch):
-            return None
-        self._reason = reason
+        reasons = self._own_reasons
+        if not reasons and not self._announced:
+            return []
+        is_same = _without_numbers(reasons) == _without_numbers(self._announced)
+        if is_same and now_ns - self._reason_ns < REASON_REPEAT_NS * stretch:
+            return []
+        subjects: dict[str, list[str]] = {}
+        for name in sorted({*reasons, *self._announced}):
+            subjects.setdefault(reasons.get(name, '')[:REASON_CHARACTERS_MAX], []).append(name)
+        self._announced = reasons
         self._reason_ns = now_ns
-        return NoEvidence(reason)
+        return [
+            NoEvidence(reason, tuple(names[at : at + SUBJECTS_PER_REASON_MAX]))
+            for reason, names in subjects.items()
+            for at in range(0, len(names), SUBJECTS_PER_REASON_MAX)
+        ]
 
     def receive(self, robot: str, message: NoEvidence, now_ns: int) -> None:
         """Record a peer's reason for having no evidence."""
-        self._reasons.pop(robot, None)
-        if message.reason and len(self._reasons) < self._others_max:
-            reason = ''.join(char for char in message.reason if char.isprintable())
-            self._reasons[robot] = (reason, now_ns)
+        reason = ''.join(char for char in message.reason if char.isprintable())
+        for policy in filter(None, map(self._policies.find, message.subjects)):
+            # Only the robots of swarm.yaml appear in a reason, which also bounds the table.
+            if reason and robot in self._robots:
+                self._reasons[robot, policy.name] = reason, now_ns
+            else:
+                self._reasons.pop((robot, policy.name), None)
 
     # -- status ------------------------------------------------------------------------------------
 
@@ -403,6 +421,11 @@ class BeliefHealth:
         for what in sorted(self._logged.keys() - troubles.keys()):
             outputs.append(Notice(f'{what}: problem resolved'))
         self._logged = {what: trouble.kind for what, trouble in troubles.items()}
+
+
+def _without_numbers(reasons: dict[str, str]) -> dict[str, str]:
+    """Return reasons without their elapsed times, whose change is no news."""
+    return {name: _NUMBERS.sub('', reason) for name, reason in reasons.items()}
 
 
 def _recent(own: _OwnState | None, now_ns: int, recent_ns: int = RECENT_NS) -> bool:

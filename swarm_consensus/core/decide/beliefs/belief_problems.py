@@ -116,8 +116,9 @@ def _age_problem(belief: BeliefSeen, policy: Policy) -> BeliefProblem | None:
     if belief.age_ns >= UNSTAMPED_NS:
         return BeliefProblem(
             'no stamp',
-            f"beliefs about '{policy.name}' without a stamp",
-            'they do not count; header.stamp must be when the sensor took the data',
+            f"beliefs about '{policy.name}' without a stamp, or from an unset clock",
+            'they do not count; header.stamp must be when the sensor took the data, by the clock '
+            'of this robot',
         )
     return BeliefProblem(
         AGE,

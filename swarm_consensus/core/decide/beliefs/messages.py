@@ -25,10 +25,12 @@ class InferenceUpdate(FeatureInput):
 
     :param problem: short reason why the node publishes no beliefs, with details after a colon; ''
         if there is no problem.
+    :param idle: why a sound sensor has nothing to measure, as a ranger with nothing in range.
     """
 
     subject: str
     problem: str
+    idle: str = ''
 
 
 @value

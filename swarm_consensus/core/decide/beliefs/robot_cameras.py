@@ -4,7 +4,8 @@ Combines the beliefs of one robot's cameras on a subject into the belief of that
 The rule is that of `fusion: any` between robots: sightings add up, a miss never replaces one, and
 the first label needs an unexpired belief from each camera. A camera that shares its subject names
 it `<subject>@<camera>`; the setting `cameras` lists these names. A zone needs no particular camera,
-since each says which cells it sees.
+since each says which cells it sees. On a subject with other labels, the beliefs of a model and of
+topics are multiplied, as those of robots with the subject's `correlation` are.
 """
 
 from __future__ import annotations
@@ -17,8 +18,16 @@ import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.fusion.rules import design_effect
 from swarm_consensus.core.decide.fusion.zone_fusion import fuse_cells
-from swarm_consensus.core.decide.values.zones import decode_cells, encode_cells, seen_log_likelihood
+from swarm_consensus.core.decide.policy.policy import Policy
+from swarm_consensus.core.decide.values.rule_names import ANY
+from swarm_consensus.core.decide.values.zones import (
+    PRESENCE_LABELS,
+    decode_cells,
+    encode_cells,
+    seen_log_likelihood,
+)
 
 CAMERA_MARK = '@'
 # A camera has this long for its first belief, from the first input on its subject.
@@ -26,11 +35,12 @@ START_NS = 3 * SECOND
 
 
 class _View(NamedTuple):
-    """The log-odds of a sighting, the time of their image, and the cells of a zone."""
+    """The log-odds of a sighting, the time of their image, a zone's cells, and the belief."""
 
     log_odds: float
     born_ns: int
     cells: bytes = b''
+    log_likelihood: tuple[float, ...] = ()
 
 
 @dataclass(slots=True)
@@ -76,15 +86,22 @@ class SharedSubject:
         self._input_of(camera, now_ns).refusal = problem
 
     def combine(
-        self, camera: str, belief: BeliefSeen, age_max_ns: int, now_ns: int
+        self, camera: str, belief: BeliefSeen, policy: Policy, now_ns: int
     ) -> BeliefSeen | None:
         """Take a valid belief of a camera, and return that of the robot if it has one."""
-        miss, sighting = belief.log_likelihood
+        age_max_ns = policy.evidence_age_max_ns
+        log_odds = belief.log_likelihood[1] - belief.log_likelihood[0]
         source = self._input_of(camera, now_ns)
-        source.view = _View(sighting - miss, now_ns - belief.age_ns, belief.cells)
+        source.view = _View(log_odds, now_ns - belief.age_ns, belief.cells, belief.log_likelihood)
         source.refusal = ''
         if belief.cells:
             return self._zone_belief(source, belief, age_max_ns, now_ns)
+        if policy.fusion != ANY and policy.labels != PRESENCE_LABELS:
+            views = self._recent_views(source, age_max_ns, now_ns)
+            total = np.sum([view.log_likelihood for view in views], axis=0)
+            product = total / design_effect(len(views), policy.correlation)
+            age_ns = now_ns - min(view.born_ns for view in views)
+            return BeliefSeen(self.name, belief.labels_hash, tuple(product.tolist()), age_ns)
         view = self._robot_view(age_max_ns, now_ns)
         if view is None and self._has_sighting:
             # The sighting has ended, but a silent camera leaves the question open.
@@ -107,13 +124,16 @@ class SharedSubject:
             self._first_input_ns = now_ns
         return self._cameras.get(camera, self._unnamed)
 
-    def _zone_belief(
-        self, source: _Camera, belief: BeliefSeen, age_max_ns: int, now_ns: int
-    ) -> BeliefSeen:
+    def _recent_views(self, source: _Camera, age_max_ns: int, now_ns: int) -> list[_View]:
         # A sum is as old as its oldest part, so a dead camera must leave it early.
         others = (x for x in (*self._cameras.values(), self._unnamed) if x is not source)
         recent = (camera.view_within(age_max_ns // 2, now_ns) for camera in others)
-        views = [view for view in (source.view, *recent) if view and any(view.cells)]
+        return [view for view in (source.view, *recent) if view]
+
+    def _zone_belief(
+        self, source: _Camera, belief: BeliefSeen, age_max_ns: int, now_ns: int
+    ) -> BeliefSeen:
+        views = [view for view in self._recent_views(source, age_max_ns, now_ns) if any(view.cells)]
         if not views:
             return belief
         cells = encode_cells(fuse_cells(np.array([decode_cells(view.cells) for view in views])))

@@ -30,6 +30,7 @@ from swarm_consensus.core.decide.values.estimates import (
     format_estimates,
     measured_pairs,
     parse_estimates,
+    quantities_at,
 )
 
 # The interval of COVERAGE, in standard deviations.
@@ -68,7 +69,7 @@ def fuse_numbers(policy: Policy, evidence: Mapping[str, WeightedRow], liars: int
     columns = list(zip(*rows, strict=True))
     estimates = []
     for quantity, column in zip(policy.numbers, columns, strict=True):
-        samples = _unwrapped(column) if quantity.is_angle else column
+        samples = _unwrapped(column, quantity.turn) if quantity.turn else column
         estimates.append(quantity.estimate(*_estimate(samples, policy, liars)))
     choice = format_estimates(estimates)
     reason = _imprecision(policy, parse_estimates(choice), robots, columns)
@@ -139,17 +140,13 @@ def _standard_deviation(values: Sequence[float]) -> float:
     return math.sqrt(squares / max(1, len(values) - 1))
 
 
-def _unwrapped(samples: Sequence[NumberSample]) -> list[NumberSample]:
+def _unwrapped(samples: Sequence[NumberSample], turn: float) -> list[NumberSample]:
     """Return angles on a line, by cutting the circle in the largest gap between them."""
-    ordered = sorted(
-        NumberSample(math.remainder(angle, math.tau), error) for angle, error in samples
-    )
+    ordered = sorted(NumberSample(math.remainder(angle, turn), error) for angle, error in samples)
     gaps = [sample.value - ordered[index - 1].value for index, sample in enumerate(ordered)]
-    gaps[0] += math.tau
+    gaps[0] += turn
     first = gaps.index(max(gaps))
-    return ordered[first:] + [
-        NumberSample(angle + math.tau, error) for angle, error in ordered[:first]
-    ]
+    return ordered[first:] + [NumberSample(angle + turn, error) for angle, error in ordered[:first]]
 
 
 def _imprecision(
@@ -159,7 +156,8 @@ def _imprecision(
     columns: Sequence[Sequence[NumberSample]],
 ) -> str:
     """Describe the first interval that exceeds its tolerance, and the robots outside it."""
-    for quantity, estimate, column in zip(policy.numbers, estimates, columns, strict=True):
+    quantities = quantities_at(policy.numbers, estimates)
+    for quantity, estimate, column in zip(quantities, estimates, columns, strict=True):
         if estimate.margin <= quantity.tolerance:
             continue
         reason = quantity.describe_margin(estimate.margin)

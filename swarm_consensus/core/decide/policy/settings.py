@@ -29,9 +29,13 @@ class SubjectSettings(SettingsGroup):
     and a 95 % interval for each."""
     tolerance: Annotated[tuple[float, ...], Option(0.0, 1e12, may_be_single=True, tier='main')] = ()
     """For `numbers`, one for all or one for each: an answer is DECIDED if its interval reaches no
-    further than this from the value, and is revised when the value has moved by this much."""
+    further than this from the value, and is revised when the value has moved by this much. For
+    the numbers `latitude` and `longitude` it is in metres."""
     angles: tuple[str, ...] = ()
     """Those of `numbers` that are angles in radians, and wrap round."""
+    frame: str = 'map'
+    """For `numbers`: the frame that all robots share, into which the points and poses of
+    `measurements` are transformed."""
     zone: Annotated[tuple[float, ...], Option(unit='m')] = ()
     """With `detect`: a polygon in the frame of the map, as `[[x, y], ...]`. Each robot gives
     evidence only for the part that it sees. It changes the defaults of other keys, as

@@ -157,10 +157,10 @@ class SubjectRequests(Feature):
         policy = self._coordinator.policy(shared.name)
         if problem := own_belief_problem(belief, policy):
             shared.on_refusal(camera, problem.text, now_ns)
-        if problem or policy is None or len(policy.labels) != 2:
+        if problem or policy is None or policy.numbers:
             # `_on_belief` counts and reports an invalid belief.
             return belief
-        return shared.combine(camera, belief, policy.evidence_age_max_ns, now_ns)
+        return shared.combine(camera, belief, policy, now_ns)
 
     def _on_belief(self, belief: BeliefSeen, now_ns: int) -> None:
         is_usable = self._evidence.present.may_use_evidence(self._config.robot, belief.subject)

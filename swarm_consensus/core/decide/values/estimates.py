@@ -16,7 +16,7 @@ import math
 import re
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 
 # The probability that an answer's interval holds the true value.
 COVERAGE = 0.95
@@ -24,6 +24,15 @@ COVERAGE = 0.95
 MAGNITUDE_MAX = 1e12
 DEVIATION_MIN = 1e-9
 _MARGIN_MAX = 4 * MAGNITUDE_MAX
+
+# Numbers with these names are in degrees, and their tolerance is given in metres.
+LATITUDE = 'latitude'
+LONGITUDE = 'longitude'
+GEODETIC = (LATITUDE, LONGITUDE)
+# The length of a degree of latitude, and of longitude at the equator; within 0.7 %.
+METRES_PER_DEGREE = 111_320.0
+# A smaller tolerance was meant in degrees: no receiver is that good.
+_GEODETIC_TOLERANCE_M_MIN = 0.005
 
 _NAME = re.compile(r'[A-Za-z][A-Za-z0-9_]*')
 _ESTIMATE = re.compile(rf'({_NAME.pattern})=(-?[0-9]+(?:\.[0-9]+)?) ± ([0-9]+(?:\.[0-9]+)?)')
@@ -44,33 +53,48 @@ class Quantity:
 
     :param tolerance: the largest margin of a DECIDED answer, and the change that revises an answer.
     :param is_angle: whether it is in radians, and wraps round.
+    :param metres_per_unit: for latitude and longitude, whose `tolerance` is in degrees; else 0.
     """
 
     name: str
     tolerance: float
     is_angle: bool = False
+    metres_per_unit: float = 0.0
+
+    @property
+    def turn(self) -> float:
+        """The period of a number that wraps round; 0 for others."""
+        if self.metres_per_unit and self.name == LONGITUDE:
+            return 360.0
+        return math.tau if self.is_angle else 0.0
 
     @property
     def margin_max(self) -> float:
         """The margin of an interval that includes every value."""
-        return math.pi if self.is_angle else _MARGIN_MAX
+        return self.turn / 2 or _MARGIN_MAX
 
     def difference(self, one: float, other: float) -> float:
         """Return `one - other`; for angles, by the shorter way."""
-        return math.remainder(one - other, math.tau) if self.is_angle else one - other
+        return math.remainder(one - other, turn) if (turn := self.turn) else one - other
 
     def distance(self, one: float, other: float) -> float:
         """Return how far two values are apart."""
         return abs(self.difference(one, other))
 
     def estimate(self, number: float, margin: float) -> NumberEstimate:
-        """Return an estimate of this quantity; an angle is brought within ±pi."""
-        wrapped = math.remainder(number, math.tau) if self.is_angle else number
-        return NumberEstimate(self.name, wrapped, min(margin, self.margin_max))
+        """Return an estimate of this quantity; an angle is brought within half a turn of 0."""
+        return NumberEstimate(self.name, self.difference(number, 0.0), min(margin, self.margin_max))
 
     def describe_margin(self, margin: float) -> str:
         """Describe a margin that exceeds the tolerance."""
-        return f'{self.name} is known to ± {margin:g}, and the tolerance is {self.tolerance:g}'
+        tolerance = self.shown(self.tolerance)
+        return f'{self.name} is known to ± {self.shown(margin)}, and the tolerance is {tolerance}'
+
+    def shown(self, distance: float, digits: int = 6) -> str:
+        """Return a distance in the unit in which the user gives the tolerance."""
+        if self.metres_per_unit:
+            return f'{distance * self.metres_per_unit:.3g} m'
+        return f'{distance:.{digits}g}'
 
 
 @value
@@ -134,9 +158,50 @@ def quantities_of(
     if unknown := [name for name in angles if name not in names]:
         raise ValueError(f"angles has '{unknown[0]}', which is not among `numbers`")
     return tuple(
-        Quantity(name, tolerances[index % len(tolerances)], is_angle=name in angles)
+        _quantity(name, tolerances[index % len(tolerances)], is_angle=name in angles)
         for index, name in enumerate(names)
     )
+
+
+def _quantity(name: str, tolerance: float, *, is_angle: bool) -> Quantity:
+    if name not in GEODETIC:
+        return Quantity(name, tolerance, is_angle)
+    if is_angle:
+        raise ValueError(f"angles has '{name}', which is in degrees; leave it out")
+    if tolerance < _GEODETIC_TOLERANCE_M_MIN:
+        raise ValueError(
+            f'tolerance is in metres for {name}; {tolerance:g} degrees are '
+            f'{tolerance * METRES_PER_DEGREE:.3g} m'
+        )
+    return Quantity(name, tolerance / METRES_PER_DEGREE, metres_per_unit=METRES_PER_DEGREE)
+
+
+def metres_per_degree(name: str, latitude: float) -> float:
+    """Return the length of a degree of latitude or longitude."""
+    if name == LATITUDE:
+        return METRES_PER_DEGREE
+    # The series of the cosine, since the last bit of the C library's varies.
+    angle = min(abs(latitude), 89.0) * math.pi / 180.0
+    cosine = 1.0
+    for order in (10, 8, 6, 4, 2):
+        cosine = 1.0 - cosine * angle * angle / (order * (order - 1))
+    return METRES_PER_DEGREE * cosine
+
+
+def quantities_at(
+    quantities: Sequence[Quantity], estimates: Sequence[NumberEstimate]
+) -> Sequence[Quantity]:
+    """Return the quantities with the tolerance that a longitude has at an answer's latitude."""
+    latitude = next((each.value for each in estimates if each.name == LATITUDE), None)
+    if latitude is None:
+        return quantities
+    length_m = metres_per_degree(LONGITUDE, latitude)
+    return [
+        replace(x, tolerance=x.tolerance * x.metres_per_unit / length_m, metres_per_unit=length_m)
+        if x.name == LONGITUDE
+        else x
+        for x in quantities
+    ]
 
 
 # -- evidence -------------------------------------------------------------------------------------
@@ -214,5 +279,7 @@ def is_within_tolerance(
     estimates = estimates_for(quantities, choice)
     return 0 < len(estimates) == len(values) and all(
         quantity.distance(estimate.value, number) < quantity.tolerance
-        for quantity, estimate, number in zip(quantities, estimates, values, strict=True)
+        for quantity, estimate, number in zip(
+            quantities_at(quantities, estimates), estimates, values, strict=True
+        )
     )

@@ -47,6 +47,5 @@ class Announcer:
 
     def send_lack_of_evidence(self, now_ns: int) -> None:
         """Tell the peers why this robot has no evidence, if that is due."""
-        no_evidence = self._belief_health.take_due_message(now_ns, self._sender.overlay.stretch)
-        if no_evidence is not None:
-            self._sender.offer(no_evidence)
+        for message in self._belief_health.take_due_messages(now_ns, self._sender.overlay.stretch):
+            self._sender.offer(message)

@@ -7,6 +7,7 @@ On the shared link, the runtime thread reads the evidence itself, which saves wa
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Callable
 from functools import partial
 from typing import ClassVar
@@ -15,6 +16,8 @@ from diagnostic_msgs.msg import DiagnosticStatus
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.subscription import Subscription
 
+from swarm_consensus.core.base.geometry.transforms import StampAge
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.beliefs.messages import (
     BeliefSeen,
     BeliefsRefused,
@@ -39,6 +42,7 @@ INPUTS_WAITING_MAX = 1_000
 # Larger, so that beliefs which DDS drops during a long step are always reported as well.
 BELIEFS_DEPTH = INPUTS_WAITING_MAX + 1
 STATUS_DEPTH = 10
+FUTURE_STAMPS_MAX = 256
 
 # Takes a serialized message and the current ROS time.
 _Parse = Callable[[bytes, int], BeliefSeen | BeliefUnreadable]
@@ -56,6 +60,8 @@ class BeliefTopics(NodePart):
         # The runtime thread waits in this graph only on the shared link.
         self._frame_topics = None if context.link is None else context.link.topics
         self._refused = 0
+        # By subject, from the least to the most recently seen.
+        self._future_stamps: OrderedDict[str, StampAge] = OrderedDict()
         self._flow = self._advertise(FlowControl, 'flow', latched_qos(1))
         self._one_by_one = MutuallyExclusiveCallbackGroup()
         self._subscribe_to_evidence(Belief, 'belief', belief_from_serialized)
@@ -113,7 +119,19 @@ class BeliefTopics(NodePart):
         if self._refused:
             driver.put(BeliefsRefused(self._refused))
             self._refused = 0
-        driver.put(parse(data, self._node.get_clock().now().nanoseconds))
+        now_ns = self._node.get_clock().now().nanoseconds
+        belief = parse(data, now_ns)
+        if isinstance(belief, BeliefSeen) and belief.age_ns < 0:
+            belief = self._aged_by_arrival(belief, now_ns)
+        driver.put(belief)
+
+    def _aged_by_arrival(self, belief: BeliefSeen, now_ns: int) -> BeliefSeen:
+        """Count the age of a stamp from the future from when it was first seen."""
+        stamps = self._future_stamps.pop(belief.subject, None) or StampAge()
+        self._future_stamps[belief.subject] = stamps
+        if len(self._future_stamps) > FUTURE_STAMPS_MAX:
+            self._future_stamps.popitem(last=False)
+        return replace(belief, age_ns=stamps.age_ns(now_ns, now_ns - belief.age_ns))
 
     def _on_inference_status(self, status: DiagnosticStatus) -> None:
         if self._driver is not None:

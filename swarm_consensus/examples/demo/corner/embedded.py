@@ -11,6 +11,7 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.decide.answers.present_answers import AnswersRepeated
 from swarm_consensus.core.decide.beliefs.messages import zone_belief
 from swarm_consensus.core.loop.values.events import Output
@@ -39,7 +40,7 @@ from swarm_consensus.inference.detection.detector import Detector
 from swarm_consensus.inference.pixels import pixels_of
 from swarm_consensus.inference.spec import Color
 from swarm_consensus.inference.zones.camera import ZoneCamera
-from swarm_consensus.inference.zones.image import MOVING_DEVIATIONS, PosedImage
+from swarm_consensus.inference.zones.image import PosedImage
 from swarm_consensus.inference.zones.sight import Walls
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS, Physics
 from swarm_consensus.simulation.fleet.gate import RuleGate

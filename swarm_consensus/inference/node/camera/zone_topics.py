@@ -27,6 +27,7 @@ from sensor_msgs.msg import CameraInfo, LaserScan
 
 from swarm_consensus.core.base.geometry.occupancy import FREE
 from swarm_consensus.core.base.geometry.transforms import NoTransformError
+from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.ros.managed import ManagedNode
@@ -58,8 +59,6 @@ REPEAT_UNSEEN_NS = 700 * MILLISECOND
 WAITING_MAX = 30
 # From this value a cell of a map is occupied, as for Nav2's map server.
 OCCUPIED_MIN = 65
-# The topics of AMCL and of slam_toolbox. The first one that has had a message counts.
-POSE_TOPICS = ('amcl_pose', 'pose')
 
 
 class ZoneTopics:

@@ -26,7 +26,11 @@ from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.inference.finding_kinds import DETECTIONS_UNUSABLE, LABEL_NEVER_DETECTED
 from swarm_consensus.inference.manifest import DETECTIONS_NODE
 from swarm_consensus.inference.node.tuned_keys import TunedKeys
-from swarm_consensus.inference.node.without_model.topic_node import SubjectStatus, TopicNode
+from swarm_consensus.inference.node.without_model.topic_node import (
+    SensorMessage,
+    SubjectStatus,
+    TopicNode,
+)
 from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS
 from swarm_consensus.inference.subjects.foreign_detections import foreign_detections
 from swarm_consensus.msg import Belief
@@ -85,11 +89,11 @@ class DetectionsNode(TopicNode):
             else:
                 yield SubjectStatus(subject, DiagnosticStatus.OK, f'reads {self._topic}')
 
-    def _convert(self, message: Detection2DArray, arrival_ns: int) -> None:
+    def _convert(self, message: Detection2DArray, received: SensorMessage) -> None:
         values: Mapping[str, Any] = {**self._declared.values, **self._tuned.overrides()}
         stamp_ns = stamp_to_ns(message.header.stamp)
-        if not 0 < stamp_ns < arrival_ns:
-            stamp_ns = arrival_ns
+        if not 0 < stamp_ns < received.arrival_ns:
+            stamp_ns = received.arrival_ns
         boxes = [
             [(result.hypothesis.class_id, result.hypothesis.score) for result in box.results]
             for box in message.detections

@@ -17,7 +17,6 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.qos_overriding_options import QoSOverridingOptions
-from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.values import value
@@ -29,6 +28,7 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.sensor_subscription import SensorSubscription
 from swarm_consensus.core.ros.silent_topics import SilentTopics, findings_value
+from swarm_consensus.inference.node.any_type.topic import deserialized, published_types, sole_type
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.worker import InferenceWorker
 
@@ -42,21 +42,31 @@ DEPTH = 10
 
 @value
 class SensorMessage:
-    """A serialized message, its class, and the ROS time of its arrival."""
+    """
+    A serialized message, its class, and the ROS time of its arrival.
+
+    :param is_held: whether it is a latched value that still holds at that time.
+    """
 
     data: bytes
     kind: type
     arrival_ns: int
+    is_held: bool = False
 
 
 @value
 class SubjectStatus:
-    """The diagnostic level of one subject; `text` has its details after a colon."""
+    """
+    The diagnostic level of one subject; `text` has its details after a colon.
+
+    :param idle: as in `InferenceUpdate`.
+    """
 
     subject: str
     level: bytes
     text: str
     finding: Finding | None = None
+    idle: str = ''
 
 
 class TopicNode(ManagedNode):
@@ -65,10 +75,12 @@ class TopicNode(ManagedNode):
 
     :cvar evidence: what the node publishes, for the log and diagnostics.
     :cvar required_type: the type of the topic; '' for that of its publishers.
+    :cvar takes_latched: whether the node reads a message from before its start.
     """
 
     evidence: ClassVar[str]
     required_type: ClassVar[str] = ''
+    takes_latched: ClassVar[bool] = False
 
     def __init__(self, name: str, parameters: Iterable[Parameter], **arguments: Any) -> None:
         super().__init__(name, **arguments)
@@ -94,7 +106,7 @@ class TopicNode(ManagedNode):
         """Advertise the output and return the subjects; raise ValueError for invalid parameters."""
         raise NotImplementedError
 
-    def _convert(self, message: Any, arrival_ns: int) -> None:
+    def _convert(self, message: Any, received: SensorMessage) -> None:
         """Publish the evidence of a message; called in the worker thread."""
         raise NotImplementedError
 
@@ -177,19 +189,15 @@ class TopicNode(ManagedNode):
 
     def _follow_type(self) -> str:
         """Subscribe with the type of the topic's publishers; return why that fails, or ''."""
-        # The query remaps the name.
-        publishers = self.get_publishers_info_by_topic(self._given_topic)
-        types = sorted({publisher.topic_type for publisher in publishers})
+        types = published_types(self, self._given_topic)
         if not types or self._sensor_type in types:
             return ''
         if self.required_type:
             return f'{self._topic} has the wrong type: {types[0]}, and not {self.required_type}'
-        if len(types) > 1:
-            return f'{self._topic} has several types: its publishers use {" and ".join(types)}'
         try:
-            kind = message_type(types[0])
+            kind = sole_type(self._topic, types)
         except ValueError as error:
-            return f'{self._topic} cannot be read: {error}'
+            return str(error)
         self._subscribe(kind, types[0])
         return ''
 
@@ -199,12 +207,13 @@ class TopicNode(ManagedNode):
             self,
             kind,
             self._given_topic,
-            lambda data: self._on_message(data, kind),
+            lambda data: self._on_message(SensorMessage(data, kind, self._now_ns())),
             depth=1,
             reliability=str(self._declared.values['reliability']),
             settings=self._declared,
             group=self._group,
             raw=True,
+            takes_latched=self.takes_latched,
         )
         self._sensor_type = type_name
         self._begin_waiting()
@@ -220,9 +229,12 @@ class TopicNode(ManagedNode):
         self._sensor = None
         self._sensor_type = ''
 
-    def _on_message(self, data: bytes, kind: type) -> None:
+    def _on_message(self, received: SensorMessage) -> None:
         self._received_s = time.monotonic()
-        self._worker.put('', SensorMessage(data, kind, self.get_clock().now().nanoseconds))
+        self._worker.put('', received)
+
+    def _now_ns(self) -> int:
+        return int(self.get_clock().now().nanoseconds)
 
     def _silence(self) -> Finding:
         """Return why nothing arrives on the topic."""
@@ -266,7 +278,7 @@ class TopicNode(ManagedNode):
                 hardware_id=self._robot,
                 values=[] if each.finding is None else [findings_value([each.finding])],
             )
-            self._statuses.publish(inference_status(status, each.subject))
+            self._statuses.publish(inference_status(status, each.subject, each.idle))
             diagnostics.status.append(status)
         self._diagnostics.publish(diagnostics)
 
@@ -274,9 +286,9 @@ class TopicNode(ManagedNode):
 
     def _process(self, received: SensorMessage) -> None:
         try:
-            message = deserialize_message(received.data, received.kind)
-        except (RuntimeError, ValueError, SystemError) as error:
-            self._problem = f'{self._topic} cannot be read: is its type of another release? {error}'
+            message = deserialized(self._topic, received.data, received.kind)
+        except ValueError as error:
+            self._problem = str(error)
             return
-        self._convert(message, received.arrival_ns)
+        self._convert(message, received)
         self._problem = ''

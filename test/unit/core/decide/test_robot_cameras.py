@@ -8,7 +8,9 @@ from swarm_testing.watched_door import Site, door
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, InferenceUpdate
 from swarm_consensus.core.decide.beliefs.robot_cameras import shared_subjects
+from swarm_consensus.core.decide.policy.settings import SubjectSettings
 from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.ros.node.consensus_settings import policy_from
 
 MISS = 0.03
 SURE = 0.97
@@ -105,10 +107,11 @@ def test_robot_with_a_dead_camera_does_not_block_a_majority():
 
 def test_belief_is_as_old_as_the_images_that_it_needs():
     shared, _ = shared_subjects(['door@front', 'door@rear'])['door']
+    policy = policy_from('door', SubjectSettings(labels=('absent', 'present'), fusion='any'), 3)
 
     def combined(camera, probability, now_s):
         belief = BeliefSeen('door', 0, door(1 - probability), 0)
-        return shared.combine(camera, belief, 3 * SECOND, now_s * SECOND)
+        return shared.combine(camera, belief, policy, now_s * SECOND)
 
     assert combined('rear', 0.08, 0) is None
     # The user's own publisher does not replace a camera.

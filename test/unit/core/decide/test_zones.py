@@ -9,6 +9,7 @@ from swarm_consensus.core.base.geometry.polygons import depth_inside
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionMade, zone_belief
 from swarm_consensus.core.decide.beliefs.robot_cameras import shared_subjects
 from swarm_consensus.core.decide.fusion.zone_fusion import fuse_zone
+from swarm_consensus.core.decide.policy.settings import SubjectSettings
 from swarm_consensus.core.decide.values.zones import (
     CELLS_MAX,
     corners_problem,
@@ -16,6 +17,7 @@ from swarm_consensus.core.decide.values.zones import (
     encode_cells,
     zone_grid,
 )
+from swarm_consensus.core.ros.node.consensus_settings import policy_from
 from swarm_consensus.simulation.zones.run import ZoneSwarm
 
 # Four cells in a row.
@@ -70,10 +72,11 @@ def test_miss_outvotes_a_sighting_only_where_it_sees():
 
 def test_cameras_of_one_robot_cover_a_zone_together_while_they_live():
     shared, _ = shared_subjects(['z@front', 'z@rear'])['z']
+    policy = policy_from('z', SubjectSettings(labels=('absent', 'present'), fusion='any'), 3)
 
     def combined(camera, row, now_s):
         belief = zone_belief('z', ZONE, encode_cells(np.array(row)), 0)
-        return decode_cells(shared.combine(camera, belief, 3 * 10**9, now_s * 10**9).cells)
+        return decode_cells(shared.combine(camera, belief, policy, now_s * 10**9).cells)
 
     assert combined('front', LEFT, 1) == pytest.approx(LEFT)
     assert combined('rear', RIGHT, 2) == pytest.approx(EMPTY)

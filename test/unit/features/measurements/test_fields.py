@@ -9,16 +9,18 @@ import pytest
 from sensor_msgs.msg import Imu, LaserScan, Range, Temperature
 from std_msgs.msg import Bool, Float32MultiArray, Int32, String
 
-from swarm_consensus.features.measurements.fields import FieldError, measurement_reader
+from swarm_consensus.features.measurements.readers import topic_reader
+from swarm_consensus.inference.fields.validity import FieldError
 
 
 def read(message, field, **values):
     given = {'topic': 'sensor', 'numbers': ['x'], 'fields': [field], 'deviation': [0.5]}
-    return measurement_reader(given | values).read(message)
+    return topic_reader(given | values).read(message)
 
 
 def test_nested_fields_with_their_variances():
     pose = PoseWithCovarianceStamped()
+    pose.header.frame_id = 'map'
     pose.pose.pose.position.x = 3.0
     pose.pose.pose.orientation = Quaternion(z=math.sin(-1.0), w=math.cos(-1.0))
     pose.pose.covariance[0] = 0.04
@@ -66,11 +68,11 @@ ANGLE = {'angles': ['x']}
         (String(data='1'), 'data', {}, 'its type is str'),
         (Bool(), 'data', {}, 'its type is bool'),
         (Imu(), 'angular_velocity', {}, 'name one of its fields'),
-        (Imu(), 'orientation', {}, 'add x to the `angles`'),
+        (Imu(orientation=Quaternion(z=1.0)), 'orientation', {}, 'add x to the `angles`'),
         (Imu(orientation=Quaternion(w=0.0)), 'orientation', ANGLE, 'is not a rotation'),
         (imu_without_orientation(), 'orientation', ANGLE, 'does not give orientation'),
-        (Range(range=5.0, max_range=4.0), 'range', {}, 'out of range'),
-        (LaserScan(ranges=[0.0], range_min=0.1, range_max=9.0), 'ranges[0]', {}, 'out of range'),
+        (Range(range=5.0, max_range=4.0), 'range', {}, 'nothing is in range'),
+        (LaserScan(ranges=[0.0], range_min=0.1, range_max=9.0), 'ranges[0]', {}, 'has no reading'),
     ],
 )
 def test_message_without_a_measurement_gives_the_cause(message, field, values, cause):

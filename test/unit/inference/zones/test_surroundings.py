@@ -5,9 +5,9 @@ import math
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.geometry.uncertainty import FIXED_DEVIATIONS, MOVING_DEVIATIONS
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.inference.zones.image import FIXED_DEVIATIONS, MOVING_DEVIATIONS
 from swarm_consensus.inference.zones.surroundings import CameraSurroundings, DetectedImage, Scan
 from swarm_consensus.simulation.zones.scene import CAMERA
 

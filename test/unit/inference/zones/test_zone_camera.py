@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 
 from swarm_consensus.core.base.geometry.rigid import Transform
+from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.decide.fusion.zone_fusion import fuse_zone
 from swarm_consensus.core.decide.values.zones import decode_cells, zone_grid
 from swarm_consensus.inference.zones.camera import ZoneCamera
-from swarm_consensus.inference.zones.image import MOVING_DEVIATIONS
 from swarm_consensus.simulation.zones.scene import Room, SimulatedCamera, Walker
 
 ZONE = (5.0, 3.0, 7.0, 3.0, 7.0, 5.0, 5.0, 5.0)

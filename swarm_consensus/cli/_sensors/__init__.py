@@ -1,0 +1,1 @@
+"""The topics of standard sensors, for `swarm check` and `swarm calibrate`."""

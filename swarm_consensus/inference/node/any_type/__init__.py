@@ -1,0 +1,1 @@
+"""Topics whose type is that of their publisher."""
