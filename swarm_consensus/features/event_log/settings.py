@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 import math
 from typing import Annotated, Any, Self
 
-from swarm_consensus.core.base.parameter import DERIVED, Option, SettingsGroup
+from swarm_consensus.core.base.parameter import DERIVED, Option, Parameter, SettingsGroup
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
@@ -19,7 +19,8 @@ class StreamSettings(SettingsGroup):
     """ROS topic whose messages are captured into the stream, relative to the robot's namespace.
     Empty: only programs append records."""
     bytes_max: Annotated[int, Option(1_000_000, 1_000_000_000_000, 'bytes')] = 64 << 20
-    """Maximum size of the stream on disk; the oldest records are deleted first."""
+    """Maximum size of the stream on disk; the oldest records are deleted first. The default is
+    16 MiB for the streams of `event_streams`, and 256 MiB for `work_record`."""
     age_max_ns: Annotated[int, Option(0.0, 3_153_600_000.0, 's')] = 0
     """Age after which a record is deleted. 0: no limit."""
     record_bytes_max: Annotated[int, Option(1, 16_777_216, 'bytes')] = 1 << 20
@@ -53,6 +54,16 @@ class EventLogSettings(FeatureSettings):
     `missions`, `mission_steps`, `members`, `positions`, `stops` and `work_record`."""
     # Whether any stream is replicated to other robots.
     copies: Annotated[bool, DERIVED] = False
+
+    @classmethod
+    def entry_parameters(cls, values: Mapping[str, Any]) -> Iterator[Parameter]:
+        """Yield the parameters of each stream; a built-in one has its own limit as the default."""
+        limits = {
+            stream_parameter_name(name, 'bytes_max'): stream.bytes_max
+            for name, stream in _built_in_streams(values).items()
+        }
+        for each in super().entry_parameters(values):
+            yield replace(each, default=limits.get(each.name, each.default))
 
     @classmethod
     def for_robot(
@@ -101,17 +112,22 @@ def stream_parameter_name(stream: str, key: str) -> str:
     return f'stream.{stream}.{key}'
 
 
-def stream_settings(values: Mapping[str, Any]) -> dict[str, StreamSettings]:
-    """Return the settings of all streams of a robot, from the parameters of its node."""
+def _built_in_streams(values: Mapping[str, Any]) -> dict[str, StreamSettings]:
     found = {
         name: StreamSettings(
             topic, WORK_RECORD_BYTES_MAX if name == WORK_RECORD else EVENT_STREAM_BYTES_MAX
         )
         for name, topic in EVENT_STREAMS.items()
-        if values['event_streams']
+        if values.get('event_streams', True)
     }
     if is_audited(values):
         found[AUDIT] = StreamSettings()
+    return found
+
+
+def stream_settings(values: Mapping[str, Any]) -> dict[str, StreamSettings]:
+    """Return the settings of all streams of a robot, from the parameters of its node."""
+    found = _built_in_streams(values)
     for name in values['streams']:
         own = StreamSettings.from_values(values, f'stream.{name}.')
         # Round up, because an age of 0 means no limit.
