@@ -241,13 +241,14 @@ def _echo_graph(printer: _Printer) -> None:
 
     from swarm_consensus.core.ros.context import init_ros, make_executor
     from swarm_consensus.core.ros.convert import FRAME_TOPICS, frame_from_message
+    from swarm_consensus.core.ros.node_log import NO_LOG_FILE
     from swarm_consensus.core.ros.patches.participant import destroy_last_node
     from swarm_consensus.msg import Frame
 
     def show(message: Frame) -> None:
         printer.show(frame_from_message(message))
 
-    init_ros(args=[])
+    init_ros(args=list(NO_LOG_FILE))
     try:
         node = Node('swarm_echo', start_parameter_services=False, enable_rosout=False)
         qos = QoSProfile(depth=200, reliability=ReliabilityPolicy.BEST_EFFORT)

@@ -13,7 +13,6 @@ from swarm_consensus.core.client.cli.arguments import Parser
 from swarm_consensus.core.client.cli.printing import escape_unencodable, escaped_output
 from swarm_consensus.core.ros.patches.catalog import UnknownPatchError, check_patch_names
 from swarm_consensus.core.ros.processes.installation import warn_of_hidden_numpy
-from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError
 
 
 def verbs() -> dict[str, str]:
@@ -80,9 +79,6 @@ def _run(given: list[str]) -> int:
     except UnknownPatchError as error:
         print(error, file=sys.stderr)
         return 2
-    except NoLogFolderError as error:
-        print(error, file=sys.stderr)
-        return 1
     except BrokenPipeError:
         # The reader closed the pipe (`swarm params | head`). Redirect stdout so that the
         # interpreter's final flush does not fail as well.

@@ -179,6 +179,7 @@ def _frame_of_markers(environment: dict[str, str]) -> Node:
         executable='static_transform_publisher',
         name='swarm_view_frame',
         arguments=['--frame-id', str(frame), '--child-frame-id', 'swarm_view'],
+        ros_arguments=['--disable-external-lib-logs'],
         additional_env=environment,
     )
 

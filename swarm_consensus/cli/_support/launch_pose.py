@@ -17,6 +17,7 @@ import rclpy
 from rclpy.node import Node
 from rclpy.signals import SignalHandlerOptions
 
+from swarm_consensus.core.ros.node_log import NO_LOG_FILE
 from swarm_consensus.core.ros.qos import latched_qos
 
 # After a longer wait, the robot may have been moved. Nav2 itself waits 60 s for a pose.
@@ -70,7 +71,7 @@ def main(arguments: list[str]) -> int:
     topic, answer_topic, frame, *numbers = arguments
     # There is nothing to clean up, so Ctrl-C needs no traceback.
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    rclpy.init(args=[], signal_handler_options=SignalHandlerOptions.NO)
+    rclpy.init(args=list(NO_LOG_FILE), signal_handler_options=SignalHandlerOptions.NO)
     try:
         node = rclpy.create_node('initial_pose', namespace=topic.rpartition('/')[0])
         message = _pose_message(frame, *map(float, numbers))

@@ -24,7 +24,6 @@ from swarm_consensus.core.base.reasons import CANNOT_START
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.patches.catalog import UnknownPatchError
 from swarm_consensus.core.ros.patches.participant import destroy_last_node
-from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.ros.processes.supervision import EXIT_CONFIGURATION
 from swarm_consensus.msg import SwarmStatus
 
@@ -118,7 +117,7 @@ def main() -> int:
     """Watch the nodes that the file on the command line names."""
     try:
         watch(**json.loads(Path(sys.argv[1]).read_bytes()))
-    except (NoLogFolderError, UnknownPatchError) as error:
+    except UnknownPatchError as error:
         print(CANNOT_START.format(reason=error), file=sys.stderr)
         return EXIT_CONFIGURATION
     return 0

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 import rclpy
 from rclpy.context import Context
-from rclpy.impl.implementation_singleton import rclpy_implementation
-from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.ros.host_addresses import distinguish_host
 from swarm_consensus.core.ros.patches.catalog import COROUTINE_PARKING, check_patch_names
@@ -18,7 +18,7 @@ from swarm_consensus.core.ros.patches.parking import (
 )
 from swarm_consensus.core.ros.processes import cyclone, standalone
 from swarm_consensus.core.ros.processes.named_peers import resolved_peers
-from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.ros.processes.ros_home import use_home
 from swarm_consensus.core.settings.version import KILTED_RCLPY, rclpy_major
 
 if TYPE_CHECKING:
@@ -35,41 +35,36 @@ def init_ros(*, is_node: bool = False, **options: Any) -> None:
 
     :param is_node: whether to reach as far as any ROS node in this shell. A client prefers
         loopback (core/ros/processes/standalone.py).
-    :raises NoLogFolderError: there is no log directory; the message says what to set.
     :raises UnknownPatchError: the environment switches an unknown patch off.
     """
-    check_patch_names()
-    use_home()
-    distinguish_host()
-    domain_id = options.get('domain_id')
-    try:
-        with standalone.configured(domain_id, is_node=is_node), resolved_peers(domain_id):
-            rclpy.init(**options)
-    except rclpy_implementation.RCLError as error:
-        if 'initialize logging' not in str(error):
-            raise
-        raise NoLogFolderError(str(error).partition(', at ')[0]) from None
-    if cyclone.is_on_loopback():
-        bind_sockets_of_new_nodes()
+    with _prepared(options.get('domain_id'), is_node):
+        rclpy.init(**options)
 
 
 def make_context(domain_id: int | None = None, *, is_node: bool = False) -> Context:
     """
     Return a new initialized context, for a non-node program that handles its own signals.
 
-    The middleware comes from the environment, and so does the domain if it is None.
+    The middleware comes from the environment, and so does the domain if it is None. The context
+    leaves no log file; a program that calls rclpy.init itself, even later, has its usual one.
 
     :param is_node: as for `init_ros`.
     """
     context = Context()
-    init_ros(
-        is_node=is_node,
-        args=[],
-        context=context,
-        domain_id=domain_id,
-        signal_handler_options=SignalHandlerOptions.NO,
-    )
+    with _prepared(domain_id, is_node):
+        context.init(args=[], domain_id=domain_id, initialize_logging=False)
     return context
+
+
+@contextmanager
+def _prepared(domain_id: int | None, is_node: bool) -> Iterator[None]:
+    check_patch_names()
+    use_home()
+    distinguish_host()
+    with standalone.configured(domain_id, is_node=is_node), resolved_peers(domain_id):
+        yield
+    if cyclone.is_on_loopback():
+        bind_sockets_of_new_nodes()
 
 
 def make_executor(context: Context | None = None) -> Executor:

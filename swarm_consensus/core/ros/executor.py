@@ -32,13 +32,13 @@ from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executo
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
 from swarm_consensus.core.ros.host_addresses import cyclone_with_loopback
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
+from swarm_consensus.core.ros.node_log import bounded_log
 from swarm_consensus.core.ros.patches.catalog import UnknownPatchError
 from swarm_consensus.core.ros.patches.interface_imports import import_type_support_alone
 from swarm_consensus.core.ros.patches.participant import destroy_last_node
 from swarm_consensus.core.ros.processes.installation import warn_of_hidden_numpy
 from swarm_consensus.core.ros.processes.progress import PROGRESS
 from swarm_consensus.core.ros.processes.receive_watch import ReceiveWatch
-from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.ros.processes.shared_memory import SegmentWatch, resume_udp
 from swarm_consensus.core.ros.processes.stacks import save_stacks
 from swarm_consensus.core.ros.processes.supervision import RESTART_SIGNAL
@@ -53,18 +53,22 @@ if TYPE_CHECKING:
 # Polling period while a node finishes its pending work before exiting.
 LEAVE_PERIOD = 0.05  # s
 # Errors that a restart does not fix.
-PERMANENT_START_ERRORS = (StartError, NameValidationException, NoLogFolderError, UnknownPatchError)
+PERMANENT_START_ERRORS = (StartError, NameValidationException, UnknownPatchError)
 
 
-def init_ros_for_node(**options: Any) -> None:
+def init_ros_for_node(args: Sequence[str] | None = None, **options: Any) -> None:
     """
     Call `init_ros` for a node, whose arguments may name parameter files.
 
+    :param args: command line with ROS arguments; None uses that of the process.
     :raises StartError: a parameter file cannot be read; the message says where and why.
     """
     import_type_support_alone()
     try:
-        init_ros(is_node=True, **options)
+        with bounded_log() as further:
+            init_ros(
+                is_node=True, args=[*(sys.argv if args is None else args), *further], **options
+            )
     except rclpy_implementation.RCLError as error:
         if 'parse params file' not in str(error):
             raise
@@ -225,10 +229,7 @@ def _run_node(
     resume_udp()
     try:
         with cyclone_with_loopback():
-            init_ros_for_node(
-                args=None if arguments is None else list(arguments),
-                signal_handler_options=SignalHandlerOptions.NO,
-            )
+            init_ros_for_node(arguments, signal_handler_options=SignalHandlerOptions.NO)
             node = build()
         executor = make_executor()
         # An empty task wakes spin_once in both executors; wake() works in neither.

@@ -1,4 +1,4 @@
-"""Locates the ROS log directory, without which ROS does not start."""
+"""Locates the ROS log directory."""
 
 from __future__ import annotations
 
@@ -7,16 +7,6 @@ import contextlib
 import os
 from pathlib import Path
 import pwd
-
-
-class NoLogFolderError(Exception):
-    """ROS cannot start because it has no log directory."""
-
-    def __init__(self, reason: str) -> None:
-        super().__init__(
-            'ROS has no directory for its logs; set ROS_LOG_DIR to one that this user may write '
-            f'to: {reason}'
-        )
 
 
 def use_home(environ: MutableMapping[str, str] = os.environ) -> None:

@@ -1,4 +1,4 @@
-"""A process starts under a supervisor that sets no HOME, or reports which variable to set."""
+"""A process starts under a supervisor that sets no HOME."""
 
 from __future__ import annotations
 
@@ -7,8 +7,7 @@ import pwd
 
 import pytest
 
-from swarm_consensus.core.ros.context import make_context
-from swarm_consensus.core.ros.processes.ros_home import NoLogFolderError, use_home
+from swarm_consensus.core.ros.processes.ros_home import use_home
 
 
 @pytest.mark.parametrize('given', [{}, {'HOME': ''}])
@@ -21,11 +20,3 @@ def test_existing_home_variable_is_kept() -> None:
     given = {'HOME': '/elsewhere'}
     use_home(given)
     assert given == {'HOME': '/elsewhere'}
-
-
-def test_unusable_log_directory_error_names_variable_to_set(
-    ros_environment: dict[str, str], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv('ROS_LOG_DIR', '/proc/no/logs')
-    with pytest.raises(NoLogFolderError, match='set ROS_LOG_DIR to one that .*/proc/no/logs'):
-        make_context()
