@@ -198,6 +198,12 @@ DISK_FULL = FindingKind(
     meaning='less than 100 MB are free; below 1 MB, the finding is an error',
     fix='free space',
 )
+NO_ROOM = FindingKind(
+    'no-room',
+    FindingGroup.MACHINE,
+    meaning='in the last ten minutes, a write exceeded [its budget](storage.md#disk-budgets)',
+    fix='free space, or delete data of that kind',
+)
 DISK_SLOW = FindingKind(
     'disk-slow',
     FindingGroup.MACHINE,

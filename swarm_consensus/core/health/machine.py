@@ -17,7 +17,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.health.finding_kinds import DISK_FULL, DISK_SLOW
+from swarm_consensus.core.health.finding_kinds import DISK_FULL, DISK_SLOW, NO_ROOM
 from swarm_consensus.core.health.open_nodes import OpenNodes
 from swarm_consensus.core.health.wifi import PowerSaving, read_power_saving
 
@@ -121,6 +121,11 @@ def full_disk_findings(directory: str, free_bytes: int | None) -> Iterator[Findi
             'free some space, since the log stops on a full disk',
             Severity.ERROR if full else Severity.WARNING,
         )
+
+
+def no_room_findings(refusals: Iterable[str]) -> Iterator[Finding]:
+    """Yield a finding for each of `RobotDisk.refusals`."""
+    return (NO_ROOM.finding(text, 'free some space on this disk') for text in refusals)
 
 
 def slow_disk_finding(write_s: float, bound: str) -> Finding:

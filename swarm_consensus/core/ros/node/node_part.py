@@ -27,6 +27,7 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.node.name_conflicts import NameConflicts
 from swarm_consensus.core.ros.node.runtime_requests import RuntimeRequests
 from swarm_consensus.core.ros.node.topic_taps import TopicTaps
+from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.core.storage.disk_writes import DiskWrites
 
 if TYPE_CHECKING:
@@ -67,6 +68,7 @@ class PartContext:
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param findings: callbacks that return the findings of parts; called in the runtime thread.
     :param status_observers: called in that thread with each status and all findings of the robot.
+    :param disk: gives each kind of data its budget.
     :param disk_writes: the timing of the writes of the runtime.
     :param channel_services: the handler of each service for its calls on the local channel.
     :param station_services: by `Name.key`, the services that the gateway calls directly, because
@@ -98,6 +100,7 @@ class PartContext:
     status_observers: list[Callable[[RobotStatus, tuple[Finding, ...]], None]] = field(
         default_factory=list
     )
+    disk: RobotDisk = field(default_factory=RobotDisk)
     disk_writes: DiskWrites = field(default_factory=DiskWrites)
     channel_services: dict[str, ChannelHandler] = field(default_factory=dict)
     station_services: dict[str, StationHandler[Any]] = field(default_factory=dict)

@@ -14,7 +14,7 @@ from typing import ClassVar
 from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.core.health.machine import MACHINE, MachineMonitor
+from swarm_consensus.core.health.machine import MACHINE, MachineMonitor, no_room_findings
 from swarm_consensus.core.health.open_nodes import OpenNodes
 from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.health.wifi import PowerSavingWatch
@@ -69,6 +69,7 @@ class StatusTopics(NodePart):
         has_interface = names_interface() or link_names_interface(network)
         lasting = (*patch_findings(names_interface=has_interface), *exposure_findings(network))
         context.findings.append(lambda: (*self._machine.findings(), *lasting))
+        context.findings.append(lambda: no_room_findings(context.disk.refusals()))
         network = network_from(context.values)
         domain_id = self._node.context.get_domain_id()
         self._open_node_watch = None if network.open else OpenNodeWatch(network, domain_id)
