@@ -31,7 +31,7 @@ log('the last line')
 rclpy.shutdown()
 """
 CLIENT = """
-import os, rclpy
+import os, rclpy.logging
 from swarm_consensus.core.ros.context import make_context
 context = make_context()
 assert not os.path.exists(os.environ['ROS_LOG_DIR'])
