@@ -48,8 +48,8 @@ class ReplicaConfig:
     :param rows_max: maximum number of rows and spans in the causal context; a delta that exceeds it
         is dropped.
     :param ahead_ms_max: see HybridClock.
-    :param requests_max: maximum number of counter requests that this replica shares for
-        deduplication.
+    :param requests_max: maximum number of counter requests that this robot shares for
+        deduplication, over all of its boots.
     :raises ValueError: the settings are invalid.
     """
 

@@ -63,6 +63,11 @@ def boot_of(name: str) -> int:
     return parts[2]
 
 
+def age_of(name: str) -> tuple[int, int, str]:
+    """Return a key that sorts names from the oldest to the newest."""
+    return boot_of(name), level_of(name), name
+
+
 @lru_cache(maxsize=8192)
 def _parts(name: str) -> tuple[str, int, int] | None:
     match = _ID.fullmatch(name)

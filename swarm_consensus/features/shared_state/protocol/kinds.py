@@ -12,6 +12,11 @@ follows:
   addition survives.
 - COUNTER, PN-counter: one write per writer, with the sums of its increments and decrements.
 
+A robot may write under a new name in each boot. It therefore replaces its settled writes of a
+counter with one *total*, whose element is a level: the sum of all that the robot has counted under
+names below that level. Only a robot's highest total counts, and it hides the writes that it covers.
+So the value is right if a removal is late, or if an old copy of the disk writes a total again.
+
 A counter also stores its newest requests as hidden REQUEST writes, whose element is the request ID
 and whose value is the amount added. Two partitioned robots that receive the same request both count
 it. When they reconnect, the one whose name sorts later reverts its increment.
@@ -26,6 +31,8 @@ from collections.abc import Iterable
 from enum import IntEnum
 import struct
 
+from swarm_consensus.features.shared_state.protocol.ids import level_of, robot_of
+
 KEY_CHARACTERS_MAX = 256
 ITEM_BYTES_MAX = 1024
 VALUE_BYTES_MAX = 1 << 20
@@ -33,6 +40,7 @@ COUNT_MAX = 2**62
 
 _SUMS = struct.Struct('>QQ')
 SUMS_BYTES = _SUMS.size
+LEVEL_BYTES = 8
 
 
 class SharedKind(IntEnum):
@@ -64,7 +72,7 @@ def is_well_formed(key: str, kind: int, item: bytes, time: int, value: bytes) ->
     if kind in (SharedKind.COUNTER, REQUEST):
         if len(value) != SUMS_BYTES or max(_SUMS.unpack(value)) > COUNT_MAX:
             return False
-        return bool(item) == (kind == REQUEST)
+        return bool(item) if kind == REQUEST else len(item) in (0, LEVEL_BYTES)
     return not item if kind == SharedKind.MULTI else not value
 
 
@@ -109,10 +117,23 @@ def items_of(writes: Iterable[Write]) -> tuple[bytes, ...]:
     return tuple(sorted({write[2] for write in writes}))
 
 
+def level_of_total(write: Write) -> int:
+    """Return the level of a counter's total, or 0 for its other writes."""
+    return int.from_bytes(write[2], 'big')
+
+
 def count_of(writes: Iterable[Write]) -> int:
     """Return the value of a counter."""
+    ordered = sorted(writes, key=lambda write: (write[2], write[3], write[4]))
+    totals = {robot_of(write[3]): write for write in ordered if write[2]}
+    covered = {robot: level_of_total(write) for robot, write in totals.items()}
+    others = newest_of_each(
+        write
+        for write in ordered
+        if not write[2] and level_of(write[3]) >= covered.get(robot_of(write[3]), 0)
+    )
     count = 0
-    for write in newest_of_each(writes):
+    for write in (*totals.values(), *others):
         up, down = _SUMS.unpack(write[6])
         count += up - down
     return count

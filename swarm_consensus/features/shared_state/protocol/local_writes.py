@@ -19,7 +19,9 @@ from swarm_consensus.features.shared_state.protocol.context import Dot
 from swarm_consensus.features.shared_state.protocol.effects import Image, Own
 from swarm_consensus.features.shared_state.protocol.ids import (
     BOOT_MAX,
+    age_of,
     boot_of,
+    level_of,
     replica_id,
     robot_of,
 )
@@ -27,10 +29,13 @@ from swarm_consensus.features.shared_state.protocol.kinds import (
     COUNT_MAX,
     ITEM_BYTES_MAX,
     KEY_CHARACTERS_MAX,
+    LEVEL_BYTES,
     REQUEST,
     SETS,
     SharedKind,
     Write,
+    count_of,
+    level_of_total,
     newest_of_each,
     pack_sums,
     unpack_sums,
@@ -74,10 +79,11 @@ class LocalWrites(ABC):
         # Local writes and removals not yet sent; removals are None.
         self._said: dict[Dot, Write | None] = {}
         self._heard_level: int | None = None
-        # Local counter requests, oldest first, and the (key, ID) of those counted by several
-        # replicas.
-        own = [write for name in self._own for write in self.state.writes_by(name)]
-        self._counted = deque((write[3], write[4]) for write in own if write[1] == REQUEST)
+        # This robot's counter requests under all of its names, oldest first, and whether the state
+        # may have others that are not in this queue.
+        self._counted: deque[Dot] = deque()
+        self._must_recount = image is not None
+        # The (key, ID) of requests that were counted by several replicas.
         self._doubled: set[tuple[str, bytes]] = set()
         kept = () if image is None else image.writes
         self._look_for_doubled((write[0], write[2]) for write in kept if write[1] == REQUEST)
@@ -172,13 +178,54 @@ class LocalWrites(ABC):
         if max(sums) > COUNT_MAX:
             raise WriteRefusedError(f'the counter would leave the range of {COUNT_MAX} steps')
         # Replace only this replica's previous write; the other replicas' sums remain.
+        self._add_up_settled(key)
         self._write(key, SharedKind.COUNTER, b'', 0, pack_sums(*sums), mine)
         if request:
             self._make(key, REQUEST, request, 0, pack_sums(*change), [])
             self._forget_requests()
 
+    def _add_up_settled(self, key: str) -> None:
+        """
+        Replace this robot's settled writes of a counter with their total.
+
+        Only an increment does this, because any write undoes a concurrent removal of the counter.
+        """
+        robot, state = self.config.robot, self.state
+        names = [w[3] for w in state.slot(key, SharedKind.COUNTER) if robot_of(w[3]) == robot]
+        if not names or (oldest := min(map(level_of, names))) >= self.level:
+            return
+        # All of this robot's names below this level are settled.
+        level = min(
+            [self.level, *(level_of(n) for n in state.context.rows if robot_of(n) == robot)]
+        )
+        if oldest >= level:
+            return
+        own = [w for w in state.writes_of(key, SharedKind.COUNTER) if robot_of(w[3]) == robot]
+        old = [write for write in own if write[2] or level_of(write[3]) < level]
+        total = count_of(old)
+        if abs(total) <= COUNT_MAX and max(map(level_of_total, old)) <= level:
+            sums = pack_sums(max(0, total), max(0, -total))
+            self._make(key, SharedKind.COUNTER, level.to_bytes(LEVEL_BYTES, 'big'), 0, sums, old)
+
+    def _recount_requests(self) -> None:
+        """Find the requests of earlier names, and evict those that exceed their robot's share."""
+        self._must_recount = False
+        config, state = self.config, self.state
+        self._counted.clear()
+        listed = set(config.others)
+        departed: list[Write] = []
+        for name in sorted(state.writers(), key=age_of):
+            requests = [write for write in state.writes_by(name) if write[1] == REQUEST]
+            if robot_of(name) == config.robot:
+                self._counted.extend((name, write[4]) for write in requests)
+            elif robot_of(name) not in listed and name not in state.context.rows:
+                departed += requests
+        # Guests and removed robots may never return to evict theirs, so they have one share in all.
+        self._take_away(departed[: -config.requests_max])
+        self._forget_requests()
+
     def _forget_requests(self) -> None:
-        """Evict all but the newest requests."""
+        """Evict all but the newest requests of this robot."""
         for _ in range(len(self._counted) - self.config.requests_max):
             dot = self._counted.popleft()
             write = self.state.write_at(*dot)
@@ -205,7 +252,7 @@ class LocalWrites(ABC):
                 if robot_of(write[3]) != self.config.robot:
                     continue
                 self._take_away([write])
-                counters = self.state.slot(key, SharedKind.COUNTER)
+                counters = self.state.writes_of(key, SharedKind.COUNTER)
                 # If the counter was removed meanwhile, the increment was removed with it.
                 if any(robot_of(each[3]) == self.config.robot for each in counters):
                     up, down = unpack_sums(write[6])
@@ -308,7 +355,7 @@ class LocalWrites(ABC):
         """Reissue writes of settled names under the current name."""
         newest = {(w[0], w[1], w[2], w[3]): w for w in writes}
         for key, kind, item, _writer, _sequence, time, value in newest.values():
-            if kind != SharedKind.COUNTER:
+            if kind != SharedKind.COUNTER or item:
                 self._make(key, kind, item, time, value, [])
                 continue
             sums, mine = self._added(key, *unpack_sums(value))

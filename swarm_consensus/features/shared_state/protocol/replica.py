@@ -26,8 +26,8 @@ from swarm_consensus.features.shared_state.protocol.effects import (
     ReplicaSend,
     ReplicaWrite,
 )
-from swarm_consensus.features.shared_state.protocol.ids import boot_of, level_of, robot_of
-from swarm_consensus.features.shared_state.protocol.kinds import REQUEST, Write
+from swarm_consensus.features.shared_state.protocol.ids import age_of, robot_of
+from swarm_consensus.features.shared_state.protocol.kinds import REQUEST, SharedKind, Write
 from swarm_consensus.features.shared_state.protocol.local_writes import LocalWrites
 from swarm_consensus.features.shared_state.protocol.messages import (
     Delta,
@@ -196,9 +196,11 @@ class Replica(LocalWrites):
             self.dropped['ROWS'] += 1
         elif state.join(delta):
             self._grown()
-            self._look_for_doubled(
-                (write[0], write[2]) for write in delta.writes if write[1] == REQUEST
-            )
+            requests = [write for write in delta.writes if write[1] == REQUEST]
+            self._look_for_doubled((write[0], write[2]) for write in requests)
+            # A robot that has lost its store receives its own requests from the peers.
+            if any(robot_of(delta.writers[write[3]]) == config.robot for write in requests):
+                self._must_recount = True
             if self._own:
                 self._check_own()
 
@@ -281,7 +283,9 @@ class Replica(LocalWrites):
                     (again if ours else self._void).append(write)
                 elif final is None and own is not None and write[4] > own.heard:
                     gone.append(write)
-                    self._lost.append(write)
+                    # A total has replaced confirmed writes, and never counts twice.
+                    is_total = write[1] == SharedKind.COUNTER and write[2]
+                    (again if is_total else self._lost).append(write)
         for writer in [w for w in context.rows if settlement.settles(w)]:
             context.drop(writer)
         context.level = settlement.level
@@ -295,7 +299,8 @@ class Replica(LocalWrites):
             self._said.pop((write[3], write[4]), None)
         self._settlement, self._next_settlement = settlement, None
         self._changed_here()
-        self._write_again(sorted(again, key=_age))
+        self._write_again(sorted(again, key=lambda write: (age_of(write[3]), write[4])))
+        self._must_recount = True
 
     # -- effects ----------------------------------------------------------------------------------
 
@@ -304,6 +309,8 @@ class Replica(LocalWrites):
         self._try_to_adopt()
         if self._doubled and self.ready:
             self._take_back()
+        if self._must_recount:
+            self._recount_requests()
         self._unkept.update(self.state.take_news())
         said, self._said = self._said, {}
         send: list[ReplicaSend] = []
@@ -342,7 +349,3 @@ class Replica(LocalWrites):
     def image(self) -> Image:
         """Return the replica's complete persistent state."""
         return Image(self._metadata(), tuple(self.state.writes()))
-
-
-def _age(write: Write) -> tuple[int, int, str, int]:
-    return boot_of(write[3]), level_of(write[3]), write[3], write[4]

@@ -23,8 +23,8 @@ Rules and assumptions:
    reports them (`Effects.lost`) instead of reissuing them. Acknowledged writes are not affected, so
    a robot with no unacknowledged writes loses nothing.
 
-A counter keeps one write per settled replica until it is removed, because transferring a sum to
-another replica exactly once would need an agreement per counter.
+The writes of settled replicas are final, so a robot can replace its own in a counter with their
+total (kinds.py).
 
 Akka's Distributed Data prunes by moving a removed node's entries under markers that expire, so a
 node that is away for longer resurrects them. This design uses levels instead of expiry times.
@@ -41,7 +41,7 @@ from swarm_consensus.features.shared_state.protocol.context import SEQUENCE_MAX,
 from swarm_consensus.features.shared_state.protocol.ids import (
     ID_CHARACTERS_MAX,
     LEVEL_MAX,
-    boot_of,
+    age_of,
     is_replica_id,
     level_of,
     robot_of,
@@ -115,13 +115,9 @@ def superseded(context: Context) -> set[str]:
     newest: dict[str, str] = {}
     for writer in context.rows:
         robot = robot_of(writer)
-        if robot not in newest or _age(newest[robot]) < _age(writer):
+        if robot not in newest or age_of(newest[robot]) < age_of(writer):
             newest[robot] = writer
     return {writer for writer in context.rows if newest[robot_of(writer)] != writer}
-
-
-def _age(writer: str) -> tuple[int, int, str]:
-    return boot_of(writer), level_of(writer), writer
 
 
 def settle(
