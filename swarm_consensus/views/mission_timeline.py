@@ -95,6 +95,7 @@ _EVENT_NAMES = {
     'WorkerChanged': 'Worker',
     'SignalReceived': 'Signal',
     'CancelRequested': 'Cancel requested',
+    'ContinueAdvised': 'Continue advised',
     'SideEffectRecorded': 'Side effect',
     'VersionMarked': 'Version',
     'MissionCompleted': 'Completed',

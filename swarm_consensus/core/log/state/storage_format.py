@@ -31,6 +31,8 @@ class ApplyRules:
     :param reopens_questions: a search can ask a settled question again.
     :param limits_ledger: a full ledger refuses new subjects.
     :param bounds_parents: the limits of a mission's history hold when its child ends.
+    :param advises_missions: a large history gets the event `ContinueAdvised`, and the limit of all
+        missions fails the one that has ignored it most.
     """
 
     commands_up_to: int | None
@@ -42,6 +44,7 @@ class ApplyRules:
     reopens_questions: bool
     limits_ledger: bool
     bounds_parents: bool
+    advises_missions: bool
 
 
 def rules_of(storage_format: int) -> ApplyRules:
@@ -56,6 +59,7 @@ def rules_of(storage_format: int) -> ApplyRules:
         reopens_questions=storage_format >= 28,
         limits_ledger=storage_format >= 29,
         bounds_parents=storage_format >= 29,
+        advises_missions=storage_format >= 35,
     )
 
 

@@ -168,6 +168,7 @@ class FleetState(ReplicatedState):
         if self._missions is not None:
             self._missions.bounds_each_start = self.rules.bounds_each_start
             self._missions.bounds_parents = self.rules.bounds_parents
+            self._missions.advises = self.rules.advises_missions
 
     def _execute_operation(self, command: OperationCommand) -> Applied:
         leases = self.keyvalue.leases

@@ -59,6 +59,7 @@ class Engine:
         self.random = Random()
         self.cancel_reason = ''
         self.cancel_requested = False
+        self.continue_advised = False
         self.waiting: dict[int, Future[Any]] = {}
         self.unread: list[SignalReceived] = []
         self.place: SourceLine | None = None

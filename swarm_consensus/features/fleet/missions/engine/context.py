@@ -155,8 +155,8 @@ class Mission:
 
     @property
     def continue_advised(self) -> bool:
-        """Return whether the history is long enough to call `continue_as_new` soon."""
-        return self._engine.position >= HISTORY_EVENTS_ADVISED
+        """Return whether to call `continue_as_new` soon, because a limit of histories is near."""
+        return self._engine.continue_advised or self._engine.position >= HISTORY_EVENTS_ADVISED
 
     @property
     def cancel_requested(self) -> bool:

@@ -40,6 +40,7 @@ from swarm_consensus.features.fleet.missions.protocol.events import (
     ActivityTimedOut,
     CancelRequested,
     ChildEnded,
+    ContinueAdvised,
     MissionCommandEvent,
     MissionStarted,
     Recorded,
@@ -277,6 +278,9 @@ class Interpreter(MissionExecution):
     def _signalled(self, event: SignalReceived) -> None:
         self.signals.arrived(event)
 
+    def _advised(self, event: ContinueAdvised) -> None:
+        self.continue_advised = True
+
     def _cancel(self, event: CancelRequested) -> None:
         if self.cancel_requested:
             return
@@ -308,4 +312,5 @@ _TAKE: dict[type, Callable[[Interpreter, Any], None]] = {
     SideEffectRecorded: Interpreter._side_effect,
     SignalReceived: Interpreter._signalled,
     CancelRequested: Interpreter._cancel,
+    ContinueAdvised: Interpreter._advised,
 }

@@ -18,6 +18,7 @@ from swarm_consensus.features.fleet.missions.protocol.events import (
     ChildCancelRequested,
     ChildEnded,
     ChildStarted,
+    ContinueAdvised,
     Event,
     MissionCancelled,
     MissionCompleted,
@@ -111,6 +112,9 @@ def _fact(event: Event) -> str:
             return f'child {event.child} ended, {event.status.name}'
         case CancelRequested():
             return f'a request to end: {event.reason}'
+        case ContinueAdvised():
+            large = 'the histories of all missions are' if event.all_missions else 'its history is'
+            return f'the advice to continue as new: {large} large'
     return type(event).__name__
 
 

@@ -8,15 +8,21 @@ from swarm_consensus.core.base.bounds import Bounds
 
 # Limits per mission and for all missions.
 MISSIONS_MAX = 10_000
+# From this length or size on, the code is advised to continue as new.
 HISTORY_EVENTS_ADVISED = 8_000
-# From this length on, the code is advised to continue as new and signals are refused.
+HISTORY_BYTES_ADVISED = 2 << 20
+# From this length on, steps and signals are refused.
 HISTORY_EVENTS_MAX = 20_000
 # Leaves headroom for pending work and compensation; beyond it the mission fails.
 HISTORY_EVENTS_LIMIT = 24_000
 HISTORY_BYTES_LIMIT = 8 << 20
 # Total for all missions.
 MISSIONS_BYTES_MAX = 16 << 20
-# Margin above MISSIONS_BYTES_MAX; beyond it, the next mission that changes fails.
+# While the running missions have more than this, each may grow by an equal share of
+# MISSIONS_BYTES_SHARED before it is advised to continue.
+MISSIONS_BYTES_ADVISED = 8 << 20
+MISSIONS_BYTES_SHARED = 4 << 20
+# Margin above MISSIONS_BYTES_MAX; beyond it, a mission fails.
 MISSIONS_BYTES_SPARE = 4 << 20
 # Maximum number of finished missions kept for inspection.
 CLOSED_MAX = 1_000

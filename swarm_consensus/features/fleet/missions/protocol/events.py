@@ -193,6 +193,17 @@ class CancelRequested:
     reason: Text
 
 
+@value
+class ContinueAdvised:
+    """
+    The history is so large that the code should continue as new; at most once in a run.
+
+    :param all_missions: whether the cause is the limit that all missions share.
+    """
+
+    all_missions: bool
+
+
 # -- commands -------------------------------------------------------------------------------------
 
 
@@ -331,6 +342,7 @@ FACTS: tuple[tuple[int, type], ...] = (
     (10, SignalReceived),
     (11, ChildEnded),
     (12, CancelRequested),
+    (13, ContinueAdvised),
 )
 COMMANDS: tuple[tuple[int, type], ...] = (
     (32, ActivityScheduled),
@@ -360,6 +372,7 @@ Fact = (
     | SignalReceived
     | ChildEnded
     | CancelRequested
+    | ContinueAdvised
 )
 MissionCommandEvent = (
     ActivityScheduled

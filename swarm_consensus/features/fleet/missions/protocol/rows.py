@@ -21,6 +21,7 @@ from swarm_consensus.features.fleet.missions.protocol.bounds import (
 from swarm_consensus.features.fleet.missions.protocol.events import (
     COMMAND_TYPES,
     ActivityScheduled,
+    ContinueAdvised,
     MissionStarted,
     MissionStatus,
     Recorded,
@@ -144,12 +145,14 @@ class MissionRow:
     :ivar codes: fingerprints of the code versions that halted the mission.
     :ivar history: events of this run; each run has a new list.
     :ivar size: accounted size of the history in bytes.
+    :ivar advised_size: `size` at the advice to continue; 0 if this run has had none.
     :ivar activities: unfinished activities, by number.
     :ivar children: IDs of unfinished children, by number.
     """
 
     __slots__ = (
         'activities',
+        'advised_size',
         'begun',
         'cancel_asked',
         'children',
@@ -188,6 +191,7 @@ class MissionRow:
         self.codes: tuple[int, ...] = ()
         self.history: list[Recorded] = []
         self.size = 0
+        self.advised_size = 0
         self.activities: dict[int, Activity] = {}
         self.children: dict[int, str] = {}
 
@@ -245,6 +249,8 @@ class MissionRow:
         for recorded in self.history:
             event = recorded.event
             self.size += event_bytes(event)
+            if isinstance(event, ContinueAdvised):
+                self.advised_size = self.size
             if type(event) in COMMAND_TYPES and not isinstance(event, VersionMarked):
                 self.commands += 1
                 if event.number != self.commands:  # type: ignore[union-attr]

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.features.fleet.missions.protocol import bounds
+from swarm_consensus.features.fleet.missions.protocol import bounds, history_limits
 from swarm_consensus.features.fleet.missions.protocol.activities import Activities
 from swarm_consensus.features.fleet.missions.protocol.bounds import ID_CHARACTERS_MAX
 from swarm_consensus.features.fleet.missions.protocol.events import (
@@ -79,6 +79,7 @@ class Missions:
     :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt
         rather than only the first.
     :ivar bounds_parents: whether the limits apply when a child ends.
+    :ivar advises: see `ApplyRules.advises_missions`.
     """
 
     def __init__(self) -> None:
@@ -88,12 +89,14 @@ class Missions:
         self.time_ms = 0
         self.bounds_each_start = False
         self.bounds_parents = False
+        self.advises = False
         self._rows: dict[str, MissionRow] = {}
         self._open: dict[str, MissionRow] = {}
         self._ended_order: dict[str, None] = {}
         self._begun = 0
         self._ended = 0
         self._bytes = 0
+        self._open_bytes = 0
         self._touched: dict[str, None] = {}
         self._progressed: dict[MissionRow, None] = {}
 
@@ -345,6 +348,8 @@ class Missions:
         row.history.append(Recorded(self.time_ms, event))
         row.size += size
         self._bytes += size
+        if not row.status.closed:
+            self._open_bytes += size
         self._touched[row.mission] = None
 
     def touch(self, row: MissionRow) -> None:
@@ -400,7 +405,8 @@ class Missions:
     def _continue(self, row: MissionRow, event: MissionContinued) -> None:
         self._leave(row)
         self._bytes -= row.size
-        row.size = 0
+        self._open_bytes -= row.size
+        row.size = row.advised_size = 0
         row.commands = 0
         row.history = []
         row.activities = {}
@@ -434,6 +440,7 @@ class Missions:
         self._ended += 1
         row.ended = self._ended
         del self._open[row.mission]
+        self._open_bytes -= row.size
         self._ended_order[row.mission] = None
         parent = self._open.get(row.parent)
         if parent is not None and parent.children.get(row.parent_number) == row.mission:
@@ -454,27 +461,25 @@ class Missions:
         return self._bytes + size <= bounds.MISSIONS_BYTES_MAX
 
     def _hold_bounds(self, row: MissionRow) -> None:
-        """Fail a mission whose history exceeds the per-mission or total limits."""
+        """Advise a mission that has grown to continue, and fail those beyond the limits."""
         if row.status.closed:
             return
-        events = len(row.history)
-        size = row.size
-        if events > bounds.HISTORY_EVENTS_LIMIT or size > bounds.HISTORY_BYTES_LIMIT:
-            message = (
-                f'the history of this run has {events} events and {size} bytes, at most '
-                f'{bounds.HISTORY_EVENTS_LIMIT} and {bounds.HISTORY_BYTES_LIMIT} are kept; call '
-                'mission.continue_as_new as soon as mission.continue_advised'
-            )
-        elif (
-            not self._make_room(0)
-            and self._bytes > bounds.MISSIONS_BYTES_MAX + bounds.MISSIONS_BYTES_SPARE
-        ):
-            message = (
-                f'all missions together have {self._bytes} bytes, of {bounds.MISSIONS_BYTES_MAX}; '
-                'let long ones continue_as_new, and pass the names of large data, not the data'
-            )
-        else:
+        if message := history_limits.own_excess(row):
+            self._fail(row, message)
             return
+        if self.advises and (
+            advice := history_limits.advice_for(row, len(self._open), self._open_bytes)
+        ):
+            self.record(row, advice)
+            row.advised_size = row.size
+        self._make_room(0)
+        while message := history_limits.common_excess(self._open_bytes):
+            if not self.advises:
+                self._fail(row, message)
+                return
+            self._fail(history_limits.first_to_fail(self._open.values()), message)
+
+    def _fail(self, row: MissionRow, message: str) -> None:
         row.commands += 1
         event = MissionFailed(row.commands, 'HistoryFull', message)
         self.record(row, event)
@@ -526,6 +531,7 @@ class Missions:
         for row in sorted(self._rows.values(), key=lambda each: each.begun):
             if not row.status.closed:
                 self._open[row.mission] = row
+                self._open_bytes += row.size
                 for activity in row.activities.values():
                     self.tasks.track(row, activity)
         for row in sorted(self._rows.values(), key=lambda each: each.ended):

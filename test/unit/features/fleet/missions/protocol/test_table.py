@@ -13,6 +13,7 @@ from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.log.state.commands import COMMANDS, TimeCommand, keyvalue_command
 from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.fleet.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.missions.engine.interpreter import Interpreter
 from swarm_consensus.features.fleet.missions.protocol import bounds
 from swarm_consensus.features.fleet.missions.protocol.activity_policy import Delivery, Retry
 from swarm_consensus.features.fleet.missions.protocol.events import (
@@ -27,6 +28,7 @@ from swarm_consensus.features.fleet.missions.protocol.events import (
     ChildCancelRequested,
     ChildEnded,
     ChildStarted,
+    ContinueAdvised,
     Event,
     MissionCancelled,
     MissionCommandEvent,
@@ -35,6 +37,7 @@ from swarm_consensus.features.fleet.missions.protocol.events import (
     MissionFailed,
     MissionStarted,
     MissionStatus,
+    SideEffectRecorded,
     SignalReceived,
     Timeout,
     TimerFired,
@@ -539,6 +542,47 @@ def test_total_size_limit_applies_to_running_missions(
         assert steps < 20
     last = log.events()[-1]
     assert isinstance(last, MissionFailed) and 'all missions together' in last.message
+
+
+async def patrol(mission: Any, obeys: bool) -> None:
+    while not (obeys and mission.continue_advised):
+        await mission.side_effect(lambda: 'x' * 16_000)
+    mission.continue_as_new(obeys)
+
+
+@pytest.mark.parametrize(('obeying', 'ignoring'), [(1, 0), (40, 0), (4, 8)])
+def test_missions_that_obey_the_advice_to_continue_never_fail(obeying: int, ignoring: int) -> None:
+    log = Log()
+    log.state.raise_format(35)
+    log.lease(1)
+    names = [f'obeys_{n}' for n in range(obeying)] + [f'ignores_{n}' for n in range(ignoring)]
+    for name in names:
+        log.do(BeginMission(name, 'patrol', b'true' if 'obeys' in name else b'false', 'r1', 1))
+    workers: dict[tuple[str, int], Interpreter] = {}
+    for _ in range(max(600, 2_500 * (len(names) > 1)) // len(names)):
+        for name in names:
+            if row := log.missions.running.get(name):
+                worker = workers.setdefault((name, row.run), Interpreter(patrol, name))
+                worker.advance(row.history)
+                assert log.append(*worker.pending, mission=name) is DONE
+    for worker in workers.values():
+        worker.close()
+    running = log.missions.running
+    assert all(name in running and running[name].run > 1 for name in names[:obeying])
+    assert not ignoring or len(running) < len(names)
+
+
+@pytest.mark.parametrize('in_force', [34, 35])
+def test_advice_is_recorded_once_in_a_run_from_format_35(
+    log: Log, in_force: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(bounds, 'HISTORY_BYTES_ADVISED', 1_000)
+    log.state.raise_format(in_force)
+    log.append(SideEffectRecorded(1, bytes(1_000)))
+    image, log.state = encode_state(log.state), FleetState()
+    restore_state(log.state, image)
+    log.append(SideEffectRecorded(2, bytes(1_000)))
+    assert log.events().count(ContinueAdvised(False)) == (in_force == 35)
 
 
 def random_operation(log: Log, chance: Random) -> None:
