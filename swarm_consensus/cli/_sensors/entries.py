@@ -14,9 +14,9 @@ from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.transform_topics import TF, TF_STATIC, TransformFeed, transform_topics
 from swarm_consensus.features.measurements.label_reader import LabelReader
+from swarm_consensus.features.measurements.node.robot_frames import WAIT_S
 from swarm_consensus.features.measurements.number_reader import MeasurementReader
 from swarm_consensus.features.measurements.readers import topic_reader
-from swarm_consensus.features.measurements.robot_frames import WAIT_S
 from swarm_consensus.inference.fields.validity import (
     FieldError,
     NothingToMeasureError,

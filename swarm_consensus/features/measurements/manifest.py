@@ -10,11 +10,11 @@ MANIFEST = Manifest(
     executables=(
         Executable(
             MEASUREMENT_NODE,
-            'node',
+            'node.measurement_node',
             validator='readers:topic_reader',
             publishes=('measurement', 'belief', 'inference_status', 'diagnostics'),
             subscribes=('flow', 'tf', 'tf_static', 'amcl_pose', 'pose'),
-            hosted='node:HostedMeasurementNode',
+            hosted='node.measurement_node:HostedMeasurementNode',
         ),
     ),
 )

@@ -141,7 +141,7 @@ def test_belief_deserializer_reads_output_of_the_generated_code():
             message.subject,
             labels_hash(message.labels) if message.labels else message.labels_hash,
             tuple(message.log_likelihood),
-            max(0, NOW_NS - stamp.sec * 1_000_000_000 - stamp.nanosec),
+            NOW_NS - stamp.sec * 1_000_000_000 - stamp.nanosec,
         )
 
 

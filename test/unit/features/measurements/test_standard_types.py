@@ -29,7 +29,7 @@ from std_msgs.msg import Bool, Header, Int32, String
 from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.measurements.latched import MessageRhythm
+from swarm_consensus.features.measurements.node.latched import MessageRhythm
 from swarm_consensus.features.measurements.readers import topic_reader
 from swarm_consensus.features.measurements.standard import ROTATION_AXES, standard_fields
 from swarm_consensus.inference.fields.validity import (

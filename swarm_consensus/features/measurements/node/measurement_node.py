@@ -27,10 +27,10 @@ from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.core.ros.executor import node_main
 from swarm_consensus.core.ros.silent_topics import missing_transform
 from swarm_consensus.features.measurements.label_reader import LabelReader
-from swarm_consensus.features.measurements.latched import MessageRhythm
 from swarm_consensus.features.measurements.manifest import MEASUREMENT_NODE
+from swarm_consensus.features.measurements.node.latched import MessageRhythm
+from swarm_consensus.features.measurements.node.robot_frames import RobotFrames
 from swarm_consensus.features.measurements.readers import topic_reader
-from swarm_consensus.features.measurements.robot_frames import RobotFrames
 from swarm_consensus.features.measurements.settings import (
     MEASUREMENT_PARAMETERS,
     MeasurementSettings,
