@@ -59,8 +59,11 @@ class RememberingRobots:
     def remember(self, robot: str, memories: Sequence[Memory] = ()) -> None:
         """Add memories, and bring the sketches of the robot up to date."""
         self.stores[robot].add(memories)
-        for change in self._sketchers[robot].changes(self.swarm.world.now_ns):
-            self.swarm.put(robot, SketchUpdate(*change))
+        sketcher, is_behind = self._sketchers[robot], True
+        while is_behind:
+            for change in sketcher.changes(self.swarm.world.now_ns):
+                self.swarm.put(robot, SketchUpdate(*change))
+            is_behind = sketcher.is_behind
 
     def ask(self, robot: str, question: Question, timeout_s: float = 4.0) -> RecallResponse:
         """

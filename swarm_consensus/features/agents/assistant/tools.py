@@ -375,10 +375,11 @@ class SwarmTools:
         """
         edges = [(relation, target)] if relation or target else []
         place = place_or_name(at) or None
-        await answered(
+        outcome = await answered(
             self._memory.remember(text, place=place, about=about, kind=kind, relations=edges)
         )
-        return {'status': 'the robot remembers it'}
+        warning = {'warning': outcome.reason} if outcome.reason else {}
+        return {'status': 'the robot remembers it', **warning}
 
     async def add_task(
         self,

@@ -42,6 +42,7 @@ class RememberOutcome(Outcome):
     The result of storing a memory.
 
     :param status: DECIDED if the robot has written it to disk.
+    :param reason: why it has not; with DECIDED, a warning if older notes were deleted for it.
     """
 
     _asked = 'a note'

@@ -13,6 +13,7 @@ from swarm_consensus.core.base.parameter import Option, SettingsGroup
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
 YEARS_100 = 3_153_600_000.0
+BYTES_MAX = 512 << 20
 
 
 class KindRules(SettingsGroup):
@@ -47,7 +48,9 @@ class RecallSettings(FeatureSettings):
     """Topic of a camera in `tracks_camera_info`, Image or CompressedImage, from which memories of
     objects get a thumbnail. Empty: no thumbnails."""
     memory_count_max: Annotated[int, Option(100, 10_000_000, 'memories')] = 100_000
-    """Maximum number of memories; the oldest are deleted first."""
+    """Maximum number of automatic memories, and separately of notes; the oldest are deleted."""
+    memory_bytes_max: Annotated[int, Option(1_000_000, 1_000_000_000_000, 'bytes')] = BYTES_MAX
+    """Maximum size of the memories on disk: half for automatic memories, and half for notes."""
     memory_kinds: Annotated[tuple[str, ...], Option(entries=('memory', KindRules))] = ()
     """Kinds of memories with their own rules; `memory.<kind>.<key>` sets the rules of each."""
 

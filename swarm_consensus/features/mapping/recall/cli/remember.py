@@ -82,6 +82,8 @@ def run(arguments: argparse.Namespace) -> int:
         )
         if not outcome.done:
             print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
+        elif outcome.reason:
+            print(escaped(f'warning: {outcome.reason}'), file=sys.stderr)
         return 0 if outcome.done else 1
 
     return ask(

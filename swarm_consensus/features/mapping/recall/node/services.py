@@ -49,7 +49,11 @@ from swarm_consensus.features.mapping.recall.settings import KindRules, RecallSe
 from swarm_consensus.features.mapping.recall.store.database import MemoryStore
 from swarm_consensus.features.mapping.recall.store.sketcher import SketchChange
 from swarm_consensus.features.mapping.recall.store.stems import word_stems
-from swarm_consensus.features.mapping.recall.store.worker import MemorySettings, MemoryWorker
+from swarm_consensus.features.mapping.recall.store.worker import (
+    MemorySettings,
+    MemoryWorker,
+    StoredNote,
+)
 from swarm_consensus.msg import Decision, MissionState, TaskState
 from swarm_consensus.srv import Recall, Remember
 
@@ -192,6 +196,7 @@ class MemoryServices(NodePart):
             },
             count_max=given.memory_count_max,
             peers=tuple(robot for robot in config.robots if robot != config.robot),
+            bytes_max=given.memory_bytes_max,
         )
         self._worker: MemoryWorker | None = None
         for topic, make in makers(config.policies).items():
@@ -264,7 +269,7 @@ class MemoryServices(NodePart):
         except ValueError as error:
             response.reason = str(error)
             return response
-        written: YieldingFuture[int | str] = YieldingFuture()
+        written: YieldingFuture[StoredNote | str] = YieldingFuture()
         worker.add(memory, lambda result: self._requests.call_in_order(written.set_result, result))
         result = await written
         if isinstance(result, str):
@@ -272,7 +277,7 @@ class MemoryServices(NodePart):
         else:
             # Sync the sketch so that a subsequent query on another robot finds this memory.
             await self._ask(lambda key: SketchSyncRequest(key, SYNC_NS))
-            response.status = int(Status.DECIDED)
+            response.status, response.reason = int(Status.DECIDED), result.warning
         return response
 
     def _completed(self, request: RecallRequest) -> RecallRequest:

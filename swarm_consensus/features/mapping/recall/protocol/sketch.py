@@ -26,6 +26,8 @@ CELLS_M = (2, 16, 128)
 BYTES_MIN = 8
 # With four hashes this gives 1 false positive in 2,000; an area needs dozens of keys.
 FILL_MAX = 0.15
+# A filter with this share of its bits set has two false positives in three.
+FILL_SATURATED = 0.9
 _ANY, _PLACED = 'any', 'placed'
 
 
@@ -63,6 +65,11 @@ def has_key(bits: bytes, key: str) -> bool:
 def _bits(key: str, size: int) -> list[int]:
     hashes = struct.unpack('<4H', blake2b(key.encode(), digest_size=8).digest())
     return [each % (8 * size) for each in hashes]
+
+
+def is_saturated(bits: bytearray) -> bool:
+    """Return whether a filter rules out too little to be worth sending."""
+    return int.from_bytes(bits, 'little').bit_count() >= FILL_SATURATED * 8 * len(bits)
 
 
 def folded(bits: bytearray) -> bytes:

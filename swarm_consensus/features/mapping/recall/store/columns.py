@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 Array = np.ndarray[Any, np.dtype[Any]]
+_MOVED_ROWS = 1024
 
 
 class Columns:
@@ -40,5 +41,10 @@ class Columns:
 
     def keep(self, stays: Array) -> None:
         """Keep only the rows selected by a mask."""
-        self._columns = {name: self[name][stays] for name in self._columns}
-        self._count = int(stays.sum())
+        places = np.flatnonzero(stays)
+        # Move the rows in place and in parts, since a copy of all vectors would double the RAM.
+        for column in self._columns.values():
+            for begin in range(0, len(places), _MOVED_ROWS):
+                part = places[begin : begin + _MOVED_ROWS]
+                column[begin : begin + len(part)] = column[part]
+        self._count = len(places)

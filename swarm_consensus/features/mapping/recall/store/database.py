@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import zip_longest
@@ -26,7 +26,7 @@ from swarm_consensus.features.mapping.recall.protocol.words import (
     required_words,
     word_shares,
 )
-from swarm_consensus.features.mapping.recall.settings import KindRules
+from swarm_consensus.features.mapping.recall.settings import BYTES_MAX, KindRules
 from swarm_consensus.features.mapping.recall.store.columns import Array
 from swarm_consensus.features.mapping.recall.store.errors import (
     MemoryStoreDamaged,
@@ -34,8 +34,11 @@ from swarm_consensus.features.mapping.recall.store.errors import (
 )
 from swarm_consensus.features.mapping.recall.store.index import WORDS_WEIGHT, Index
 from swarm_consensus.features.mapping.recall.store.journal import MemoryJournal
+from swarm_consensus.features.mapping.recall.store.limits import MemoryLimits
 from swarm_consensus.features.mapping.recall.store.migrations import migrate
+from swarm_consensus.features.mapping.recall.store.sharing import AUTOMATIC_KINDS
 from swarm_consensus.features.mapping.recall.store.stems import stems_of, word_stems
+from swarm_consensus.features.mapping.recall.store.terms import TermMerger
 
 if TYPE_CHECKING:
     from swarm_consensus.features.mapping.recall.store.embedding import Embedder
@@ -46,9 +49,22 @@ SCORE_SLACK = 0.2
 POSTINGS_MAX = 256
 # Batch size of the language model.
 BATCH = 16
+# Memories deleted at a time; queries wait meanwhile.
+FORGET_MAX = 2_000
+# SQLite's own log is written back at this size, and cut to it after a larger transaction.
+_WAL_BYTES = 4 << 20
 _DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 _COLUMNS = 'number, kind, text, time_ns, x, y, about, event, confidence, gone, relations'
 _TABLES = 'memories LEFT JOIN details USING (number)'
+# Whether a memory is a note, and the space that it may need. A page may be half empty, the event
+# has an index, and the terms are stored as text and in an index, twice while that is merged.
+_USAGE = f"""
+SELECT requested NOTNULL OR kind NOT IN {AUTOMATIC_KINDS},
+    256 + 8 * ifnull(length(CAST(terms.text AS BLOB)), 0) + 2 * (
+        length(CAST(kind || memories.text || about || event || event AS BLOB))
+        + ifnull(length(relations) + length(picture), 0) + ifnull(length(vector), 0))
+FROM {_TABLES} LEFT JOIN terms ON terms.rowid = number WHERE number BETWEEN ? AND ? ORDER BY number
+"""  # noqa: S608
 
 
 class MemoryStore:
@@ -59,8 +75,11 @@ class MemoryStore:
     :param rules: sharing and retention rules by kind.
     :param embedder: the language model; None searches by words only.
     :param model: name of the language model. If it changes, all memories are embedded again.
+    :param count_max: maximum number of notes, and of automatic memories.
     :param peers: the other robots.
+    :param bytes_max: maximum size of the file, of which each of the two groups gets half.
     :ivar forgotten: number of memories deleted since the store was opened.
+    :ivar notes_evicted: how many of those were notes beyond the limits.
     :raises MemoryStoreError: the file cannot be used.
     """
 
@@ -72,17 +91,22 @@ class MemoryStore:
         model: str,
         count_max: int,
         peers: tuple[str, ...] = (),
+        bytes_max: int = BYTES_MAX,
     ) -> None:
         self._path = path
         self.rules = rules
         self.peers = peers
         self.by_words = embedder is None
         self.forgotten = 0
+        self.notes_evicted = 0
         self._asked: tuple[str, Array] | None = None
         # LRU cache by word: the last memory covered, and the memories that contain the word.
         self._postings: dict[str, tuple[int, Array]] = {}
         self._embedder = embedder
-        self._count_max = count_max
+        self._limits = MemoryLimits(count_max, bytes_max // 2)
+        # Only a new note evicts notes, so that its author can be told.
+        self._has_new_notes = False
+        self._merger = TermMerger()
         self._journal = MemoryJournal(path)
         # The memories and vectors of the open transaction, which are durable in the journal.
         self._journaled: list[tuple[Memory, Array | None]] = []
@@ -96,6 +120,7 @@ class MemoryStore:
 
     def _begin(self, model: str) -> None:
         migrate(self._connection, self._path)
+        self._connection.execute(f'PRAGMA journal_size_limit = {_WAL_BYTES}')
         self._recover()
         if self._embedder is not None and self._model() != model:
             with self._transaction():
@@ -112,7 +137,13 @@ class MemoryStore:
             if self._embedder is not None:
                 data = b''.join([row[-1] for row in found])
                 vectors = np.frombuffer(data, np.float16).reshape(len(found), -1)
-            self._index.add([_memory(row) for row in found], vectors)
+            memories = [_memory(row) for row in found]
+            self._index.add(memories, vectors, self._usage(memories))
+
+    def _usage(self, memories: Sequence[Memory]) -> list[Sequence[int]]:
+        """Return what `Index.add` needs to know of consecutive memories."""
+        span = (memories[0].number, memories[-1].number) if memories else (0, 0)
+        return self._connection.execute(_USAGE, span).fetchall()
 
     @property
     def damage(self) -> str:
@@ -173,13 +204,16 @@ class MemoryStore:
 
     # -- writing -----------------------------------------------------------------------------------
 
-    def add(self, memories: Sequence[Memory], journal: bool = False) -> list[int]:
+    def add(
+        self, memories: Sequence[Memory], journal: bool = False, requested: Iterable[int] = ()
+    ) -> list[int]:
         """
         Store memories durably.
 
         :param memories: memories to store; their numbers are ignored, and duplicate events are
             skipped.
         :param journal: write fewer pages, by keeping the memories in the journal while they fit.
+        :param requested: positions of the memories that are notes, whatever their kind.
         :returns: the number of each memory.
         :raises MemoryStoreError: the disk is full or failed; nothing is stored.
         """
@@ -193,11 +227,24 @@ class MemoryStore:
                     new.append(place)
             added = [replace(memories[place], number=numbers[place]) for place in new]
             vectors = None if vectors is None else vectors[new]
+            marked = [
+                (numbers[place],)
+                for place in set(requested).intersection(new)
+                if memories[place].kind in AUTOMATIC_KINDS
+            ]
+            if marked:
+                self._connection.executemany(
+                    'UPDATE memories SET requested = 1 WHERE number = ?', marked
+                )
+                # The journal does not hold the mark.
+                journal = False
+            usage = self._usage(added)
             if journal and added and self._journal.append(self._rows_from(added[0].number)):
                 self._journaled += zip_longest(added, () if vectors is None else vectors)
             elif added or not self._journaled:
                 self._commit()
-        self._index.add(added, vectors)
+        self._index.add(added, vectors, usage)
+        self._has_new_notes |= any(is_note for is_note, _ in usage)
         return numbers
 
     def _rows_from(self, number: int) -> list[Sequence[Any]]:
@@ -250,17 +297,36 @@ class MemoryStore:
         return number, True
 
     def forget(self, now_ns: int) -> int:
-        """Delete memories beyond the age or count limit and return how many there were."""
-        gone = self._index.old(self.rules, now_ns, self._count_max)
-        if gone:
-            with self._typed_errors(), self._transaction():
-                for number in gone:
-                    self._connection.execute('DELETE FROM terms WHERE rowid = ?', (number,))
-                    self._connection.execute('DELETE FROM memories WHERE number = ?', (number,))
-                    self._connection.execute('DELETE FROM details WHERE number = ?', (number,))
-            self._index.forget(gone)
-            self._postings.clear()
-            self.forgotten += len(gone)
+        """
+        Delete memories beyond their age or the limits; with FORGET_MAX or more, others may remain.
+
+        :returns: how many were deleted.
+        :raises MemoryStoreError: the disk is full or failed.
+        """
+        count = self._delete(self._index.expired(self.rules, now_ns))
+        return count if count == FORGET_MAX else count + self.trim()
+
+    def trim(self) -> int:
+        """Delete memories beyond the limits, and return how many; 0 means that these hold."""
+        if self._has_new_notes:
+            if evicted := self._delete(self._index.excess(self._limits, notes=True)):
+                self.notes_evicted += evicted
+                return evicted
+            self._has_new_notes = False
+        return self._delete(self._index.excess(self._limits, notes=False))
+
+    def _delete(self, numbers: list[int]) -> int:
+        gone = sorted(numbers[:FORGET_MAX])
+        if not gone:
+            return 0
+        with self._typed_errors(), self._transaction():
+            for table in ('terms', 'memories', 'details'):
+                query = f'DELETE FROM {table} WHERE rowid = ?'  # noqa: S608
+                self._connection.executemany(query, zip(gone))
+            self._merger.step(self._connection, self._index.size_of(gone))
+        self._index.forget(gone)
+        self._postings.clear()
+        self.forgotten += len(gone)
         return len(gone)
 
     # -- searching ---------------------------------------------------------------------------------
@@ -328,22 +394,22 @@ class MemoryStore:
                 robots.add(claim.robot)
         return tuple(sorted(robots))
 
-    def shared(self, robot: str, after: int, now_ns: int) -> Iterator[Memory]:
+    def shared(self, robot: str, after: int, count_max: int, now_ns: int) -> list[Memory]:
         """
-        Yield the memories with numbers above `after` that may be shared with a robot.
+        Return the first memories with numbers above `after` that may be shared with a robot.
 
         :raises MemoryStoreError: the disk failed.
         """
         if after >= self.last_number:
-            return
+            return []
         numbers = self._index.numbers
-        allowed = set(numbers[(numbers > after) & self._allowed({robot}, now_ns)].tolist())
+        allowed = numbers[(numbers > after) & self._allowed({robot}, now_ns)][:count_max].tolist()
         with self._typed_errors():
             rows = self._connection.execute(
-                f'SELECT {_COLUMNS} FROM {_TABLES} WHERE number > ?',  # noqa: S608
-                (after,),
+                f'SELECT {_COLUMNS} FROM {_TABLES} WHERE number IN '  # noqa: S608
+                f'({",".join(map(str, allowed))}) ORDER BY number'
             )
-            yield from (_memory(row) for row in rows if row[0] in allowed)
+            return [_memory(row) for row in rows]
 
     def read(
         self, numbers: Collection[int], asker: str, now_ns: int, pictures: bool = False

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from hashlib import blake2b
+from itertools import compress
 import math
 
 import numpy as np
@@ -25,6 +26,7 @@ from swarm_consensus.features.mapping.recall.protocol.messages import (
 )
 from swarm_consensus.features.mapping.recall.settings import KindRules
 from swarm_consensus.features.mapping.recall.store.columns import Array, Columns
+from swarm_consensus.features.mapping.recall.store.limits import MemoryLimits
 
 # Weight of word matches relative to semantic similarity.
 WORDS_WEIGHT = 0.3
@@ -59,6 +61,8 @@ class Index:
             thing=np.empty(0, np.uint64),
             confidence=np.empty(0),
             gone=np.empty(0, bool),
+            is_note=np.empty(0, bool),
+            size=np.empty(0, np.int64),
             vector=np.empty((0, size), np.float32),
         )
         self._edges = Columns(
@@ -73,8 +77,14 @@ class Index:
         """Return the numbers of all memories."""
         return self._rows['number']
 
-    def add(self, memories: Sequence[Memory], vectors: Array | None) -> None:
-        """Add memories whose numbers are higher than all existing ones."""
+    def add(
+        self, memories: Sequence[Memory], vectors: Array | None, usage: Sequence[Sequence[int]]
+    ) -> None:
+        """
+        Add memories whose numbers are higher than all existing ones.
+
+        :param usage: for each memory, whether it is a note, and its size on disk.
+        """
         self._rows.add(
             len(memories),
             number=[each.number for each in memories],
@@ -87,6 +97,8 @@ class Index:
             thing=[event_hash(each.about and f'{each.kind}\0{each.about}') for each in memories],
             confidence=[each.confidence for each in memories],
             gone=[each.gone for each in memories],
+            is_note=[is_note for is_note, _ in usage],
+            size=[size for _, size in usage],
             vector=0.0 if vectors is None else vectors,
         )
         edges = [(each.number, relation) for each in memories for relation in each.relations]
@@ -104,20 +116,44 @@ class Index:
     def _is_one_of(self, column: Array, names: Iterable[str]) -> Array:
         return np.isin(column, [self._names[name] for name in names if name in self._names])
 
+    def size_of(self, numbers: Collection[int]) -> int:
+        """Return the size of some memories on disk."""
+        return int(self._rows['size'][np.isin(self.numbers, list(numbers))].sum())
+
     def forget(self, numbers: Collection[int]) -> None:
         """Remove memories from the index."""
         for table in (self._rows, self._edges):
             table.keep(~np.isin(table['number'], list(numbers)))
+        self._forget_names()
 
-    def old(self, rules: Mapping[str, KindRules], now_ns: int, count_max: int) -> list[int]:
-        """Return the numbers of the memories that exceed the age or count limit."""
+    def _forget_names(self) -> None:
+        """Drop the names of deleted memories once they are a quarter of all names."""
+        columns = [
+            *(self._rows[name] for name in ('kind', 'folded_kind', 'about')),
+            *(self._edges[name] for name in ('name', 'target')),
+        ]
+        used = np.zeros(len(self._names), bool)
+        for column in columns:
+            used[column] = True
+        if used.mean() <= 0.75:
+            new_ids = np.cumsum(used) - 1
+            for column in columns:
+                column[:] = new_ids[column]
+            self._names = {x: at for at, x in enumerate(compress(self._names, used.tolist()))}
+
+    def expired(self, rules: Mapping[str, KindRules], now_ns: int) -> list[int]:
+        """Return the numbers of the memories that are older than their kind is kept."""
         gone = np.zeros(len(self), bool)
-        gone[: max(0, len(self) - count_max)] = True
         for kind, each in rules.items():
             if each.keep_ns:
                 too_old = self._rows['time_ns'] < now_ns - each.keep_ns
                 gone |= (self._rows['folded_kind'] == self._name(folded(kind))) & too_old
-        return list(map(int, self._rows['number'][gone]))
+        return list(map(int, self.numbers[gone]))
+
+    def excess(self, limits: MemoryLimits, *, notes: bool) -> list[int]:
+        """Return the numbers of the notes, or of the other memories, that exceed the limits."""
+        places = limits.excess(self._rows, self._rows['is_note'] == notes)
+        return list(map(int, self.numbers[places]))
 
     # -- searching ---------------------------------------------------------------------------------
 

@@ -54,12 +54,23 @@ def _drop_words(connection: sqlite3.Connection) -> None:
     connection.execute('DROP TABLE IF EXISTS words')
 
 
+def _mark_notes(connection: sqlite3.Connection) -> None:
+    """Tell notes from automatic memories, also if a note has one of their kinds."""
+    connection.execute('ALTER TABLE memories ADD COLUMN requested INTEGER')
+    # The Python client gives each note an event, and an automatic memory always has a subject.
+    connection.execute(
+        "UPDATE memories SET requested = 1 WHERE kind IN ('decision', 'mission', 'object', 'task') "
+        "AND (about = '' OR event LIKE 'request/%')"
+    )
+
+
 # Releases up to 0.6 all wrote version 1, so such a file may have parts of steps 2 and 3 already.
 _STEPS: dict[int, Callable[[sqlite3.Connection], None]] = {
     1: _create_tables,
     2: _add_details,
     3: _fill_terms,
     4: _drop_words,
+    5: _mark_notes,
 }
 SCHEMA_VERSION = max(_STEPS)
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from swarm_consensus.core.base.names import folded
 
 NOTE = 'note'
+# The kinds of the memories that a robot stores by itself.
+AUTOMATIC_KINDS = ('decision', 'mission', 'object', 'task')
 
 
 def stored_kind(given: str) -> str:

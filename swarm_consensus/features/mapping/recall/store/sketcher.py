@@ -2,13 +2,16 @@
 Builds a robot's sketches, each only from memories that its receivers may access.
 
 A sketch is withdrawn immediately when a new memory is not covered by it. New sketches are
-rate-limited.
+rate-limited. Queries share the thread, so a sketch is built in small steps, and only until it is
+saturated. A robot without a sketch is always queried.
 """
 
 from __future__ import annotations
 
+from bisect import bisect
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from itertools import accumulate
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.mapping.recall.protocol.messages import (
@@ -20,6 +23,7 @@ from swarm_consensus.features.mapping.recall.protocol.sketch import (
     add_keys,
     folded,
     has_key,
+    is_saturated,
     memory_keys,
     stem_key,
 )
@@ -32,6 +36,9 @@ QUIET_NS = 60 * SECOND
 # Minimum rebuild interval. A Bloom filter cannot delete keys, and a rebuild reads all memories from
 # disk.
 REBUILD_NS = 600 * SECOND
+# Limits of one step: memories, and characters of their texts.
+STEP_COUNT = 250
+STEP_CHARACTERS = 20_000
 
 # Robots and their new sketch; None withdraws it.
 SketchChange = tuple[tuple[str, ...], Sketch | None]
@@ -43,12 +50,14 @@ class _Audience:
     Robots that may access the same memories.
 
     :ivar number: number of the last memory in `bits`.
+    :ivar is_behind: whether further memories wait for the next step.
     :ivar published_ns: time of the last published sketch; None if there was none.
     """
 
     robots: tuple[str, ...]
     bits: bytearray = field(default_factory=lambda: bytearray(SKETCH_BYTES_MAX))
     number: int = 0
+    is_behind: bool = False
     newest_ns: int = 0
     published: Sketch | None = None
     published_ns: int | None = None
@@ -69,6 +78,11 @@ class Sketcher:
             if not any(store.rules[kind].shared_after_ns for kind in kinds):
                 groups.setdefault(kinds, []).append(robot)
         self._audiences = [_Audience(tuple(robots)) for robots in groups.values()]
+
+    @property
+    def is_behind(self) -> bool:
+        """Whether a sketch is incomplete, so that `changes` should be called again soon."""
+        return any(each.is_behind for each in self._audiences)
 
     def changes(self, now_ns: int) -> list[SketchChange]:
         """
@@ -94,7 +108,12 @@ class Sketcher:
 
     def _sketch(self, audience: _Audience, now_ns: int) -> Sketch | None:
         """Return the current sketch for an audience."""
-        keys = self._take_in(audience, now_ns)
+        keys = set() if is_saturated(audience.bits) else self._take_in(audience, now_ns)
+        if is_saturated(audience.bits):
+            audience.is_behind = False
+            return None
+        if audience.is_behind:
+            return None
         if audience.published_ns is None or abs(now_ns - audience.published_ns) >= PAUSE_NS:
             quiet = now_ns - audience.newest_ns >= QUIET_NS
             until_ns = audience.newest_ns if quiet else TIME_NS_MAX
@@ -105,14 +124,19 @@ class Sketcher:
         return sketch if all(has_key(sketch.bits, key) for key in keys) else None
 
     def _take_in(self, audience: _Audience, now_ns: int) -> set[str]:
-        """Add the new memories and return their keys."""
+        """Add the next memories and return their keys."""
         keys: set[str] = set()
         words: set[str] = set()
-        for memory in self._store.shared(audience.robots[0], audience.number, now_ns):
+        memories = self._store.shared(audience.robots[0], audience.number, STEP_COUNT, now_ns)
+        lengths = list(accumulate(len(each.text) for each in memories))
+        count = bisect(lengths, STEP_CHARACTERS)
+        audience.is_behind = count == STEP_COUNT or count < len(memories)
+        del memories[count:]
+        for memory in memories:
             keys.update(memory_keys(memory))
             words.update(memory.text.split())
             audience.newest_ns = max(audience.newest_ns, memory.time_ns)
-        audience.number = self._store.last_number
+        audience.number = memories[-1].number if audience.is_behind else self._store.last_number
         if words:
             keys.update(map(stem_key, stems_of([' '.join(words)])[0]))
         add_keys(audience.bits, keys)

@@ -16,9 +16,9 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.storage.folder import unused_path
 from swarm_consensus.core.storage.turns import Turns, drain_queue, start_thread
 from swarm_consensus.features.mapping.recall.protocol.messages import Memory
-from swarm_consensus.features.mapping.recall.settings import KindRules
+from swarm_consensus.features.mapping.recall.settings import BYTES_MAX, KindRules
 from swarm_consensus.features.mapping.recall.store import journal
-from swarm_consensus.features.mapping.recall.store.database import MemoryStore
+from swarm_consensus.features.mapping.recall.store.database import FORGET_MAX, MemoryStore
 from swarm_consensus.features.mapping.recall.store.errors import (
     LanguageModelError,
     MemoryStoreDamaged,
@@ -38,8 +38,14 @@ PATIENCE_S = 1.0
 FORGET_S = 60.0
 # Interval between checks of withdrawn sketches.
 SKETCH_S = 5.0
+# Pause between the steps of a sketch, which leaves the CPU to the other threads.
+SKETCH_STEP_S = 0.01
 # Queue limit for fire-and-forget memories; further ones are dropped.
 WAITING_MAX = 10_000
+NOTES_EVICTED = (
+    'the notes are full, and the oldest {} of the largest kind were deleted; raise '
+    'memory_count_max and memory_bytes_max to keep more'
+)
 
 
 @value
@@ -49,14 +55,31 @@ class MemorySettings:
 
     :param model: directory or hub name of the language model; '' disables it.
     :param rules: sharing and retention rules by kind.
-    :param count_max: maximum number of memories; the oldest are deleted first.
+    :param count_max: maximum number of notes, and of automatic memories.
     :param peers: the other robots.
+    :param bytes_max: maximum size of the file.
     """
 
     model: str
     rules: Mapping[str, KindRules]
     count_max: int
     peers: tuple[str, ...] = ()
+    bytes_max: int = BYTES_MAX
+
+
+@value
+class StoredNote:
+    """
+    A note that is on disk.
+
+    :param warning: says that older notes were deleted to make room; '' if none was.
+    """
+
+    number: int
+    warning: str = ''
+
+
+_Done = Callable[[StoredNote | str], object]
 
 
 class MemoryWorker:
@@ -87,18 +110,18 @@ class MemoryWorker:
         self._publish = publish
         self._sketcher: Sketcher | None = None
         self._turns = Turns(time.monotonic())
-        self._added: deque[tuple[Memory, Callable[[int | str], object] | None]] = deque()
+        self._added: deque[tuple[Memory, _Done | None]] = deque()
         self._jobs: deque[Callable[[MemoryStore | None], None]] = deque()
         self._thread = start_thread('memories', self._run, failed)
 
     # -- thread-safe methods -----------------------------------------------------------------------
 
-    def add(self, memory: Memory, done: Callable[[int | str], object] | None = None) -> None:
+    def add(self, memory: Memory, done: _Done | None = None) -> None:
         """
         Store a memory.
 
-        :param done: receives the memory's number once it is persisted, or an error message. With
-            None, a failure only causes a warning.
+        :param done: makes the memory a note, and receives the result or an error message. The
+            failure of an automatic memory only causes a warning.
         """
         if done is None and len(self._added) >= WAITING_MAX:
             self._complain('events are not remembered: there are more than the disk can take')
@@ -109,7 +132,7 @@ class MemoryWorker:
         self, look: Callable[[MemoryStore], ResultT], done: Callable[[ResultT | None], object]
     ) -> None:
         """
-        Run a lookup after all earlier additions are written.
+        Run a lookup after all earlier additions are written, or between two steps of a deletion.
 
         :param done: receives the result of `look`, or None if the store cannot be read.
         """
@@ -142,20 +165,21 @@ class MemoryWorker:
         # Peers may still have a sketch from the previous boot.
         self._publish((self._settings.peers, None))
         self._open()
-        self._forget()
-        forget_s = time.monotonic() + FORGET_S
+        forget_s = time.monotonic()
         closing = False
         while not closing:
             with self._turns.wait_for_turn(time.monotonic() + SKETCH_S) as closing:
-                added, jobs = drain_queue(self._added), drain_queue(self._jobs)
+                added, job_count = drain_queue(self._added), len(self._jobs)
             # Write before reading, so that a caller sees its own writes.
             if added:
                 self._write(added)
-            for job in jobs:
-                job(self._store)
+            self._answer(job_count)
             if time.monotonic() >= forget_s:
-                forget_s = time.monotonic() + FORGET_S
-                self._forget()
+                if self._delete(lambda store: store.forget(time.time_ns())) >= FORGET_MAX:
+                    # Continue in the next turn, after the queries that have waited.
+                    self._turns.wake_by(forget_s)
+                else:
+                    forget_s = time.monotonic() + FORGET_S
             if not closing:
                 self._sketch()
         if self._store is not None:
@@ -164,6 +188,10 @@ class MemoryWorker:
             except MemoryStoreError as error:
                 self._complain(str(error))
 
+    def _answer(self, job_count: int) -> None:
+        for _ in range(min(job_count, len(self._jobs))):
+            self._jobs.popleft()(self._store)
+
     def _open(self) -> None:
         embedder = self._load_model()
         settings = self._settings
@@ -171,7 +199,7 @@ class MemoryWorker:
         def opened() -> MemoryStore:
             return MemoryStore(
                 *(self._path, settings.rules, embedder, settings.model, settings.count_max),
-                settings.peers,
+                *(settings.peers, settings.bytes_max),
             )
 
         try:
@@ -198,13 +226,16 @@ class MemoryWorker:
             self._warn(f'memories are searched by keyword only: {error}')
             return None
 
-    def _write(self, added: list[tuple[Memory, Callable[[int | str], object] | None]]) -> None:
-        results: list[int | str]
+    def _write(self, added: list[tuple[Memory, _Done | None]]) -> None:
+        results: list[StoredNote | str]
         try:
             if self._store is None:
                 raise MemoryStoreError(self._warned or 'the memories are closed')
-            results = list(self._store.add([memory for memory, _ in added], journal=True))
+            requested = [place for place, (_, done) in enumerate(added) if done is not None]
+            numbers = self._store.add([memory for memory, _ in added], True, requested)
             self._warned = ''
+            warning = self._trim(self._store)
+            results = [StoredNote(number, warning) for number in numbers]
         except MemoryStoreError as error:
             results = [str(error)] * len(added)
         self._sketch()
@@ -213,6 +244,16 @@ class MemoryWorker:
                 done(result)
             elif isinstance(result, str):
                 self._complain(result)
+
+    def _trim(self, store: MemoryStore) -> str:
+        """Restore the limits before more is written; return a warning if that cost notes."""
+        before = store.notes_evicted
+        while self._delete(MemoryStore.trim):
+            # Queries that arrive meanwhile do not wait for the end of a long deletion.
+            self._answer(len(self._jobs))
+        if store.notes_evicted == before:
+            return ''
+        return NOTES_EVICTED.format(store.notes_evicted - before)
 
     def _sketch(self) -> None:
         if self._store is None:
@@ -225,13 +266,22 @@ class MemoryWorker:
             self._sketcher, changes = None, [(self._settings.peers, None)]
         for change in changes:
             self._publish(change)
+        if self._sketcher is not None and self._sketcher.is_behind:
+            self._turns.wake_by(time.monotonic() + SKETCH_STEP_S)
 
-    def _forget(self) -> None:
-        if self._store is not None:
-            try:
-                self._store.forget(time.time_ns())
-            except MemoryStoreError as error:
-                self._complain(str(error))
+    def _delete(self, delete: Callable[[MemoryStore], int]) -> int:
+        """Run one step of a deletion, and return the number of deleted memories."""
+        if self._store is None:
+            return 0
+        before = self._store.notes_evicted
+        try:
+            count = delete(self._store)
+        except MemoryStoreError as error:
+            self._complain(str(error))
+            return 0
+        if evicted := self._store.notes_evicted - before:
+            self._warn(f'memories: {NOTES_EVICTED.format(evicted)}')
+        return count
 
 
 def _set_aside(path: Path) -> Path:

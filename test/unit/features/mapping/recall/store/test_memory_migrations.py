@@ -74,10 +74,25 @@ def test_old_file_keeps_its_memories_and_loses_the_second_index(tmp_path, terms)
         assert found(store, 'TV', '油', 'boxes', 'forgotten') == [[2], [3], [5], []]
         assert store.add([memory('new PC')]) == [6]
     with opened(path, count_max=3) as store, opened(tmp_path / 'new.db'):
-        assert store.forget(0) == 1
-        assert found(store, 'TV', 'PC') == [[], [6]]
+        assert store.forget(0) == 0
+        store.add([memory('newer PC')])
+        assert store.forget(0) == 2
+        assert found(store, 'TV', 'PC') == [[], [7, 6]]
     assert schema(path) == schema(tmp_path / 'new.db')
     assert 'words' not in schema(path)[1]
+
+
+def test_old_notes_of_an_automatic_kind_stay_notes(tmp_path) -> None:
+    path = tmp_path / 'old.db'
+    write_old_file(path, None)
+    with closing(sqlite3.connect(path)) as connection, connection:
+        connection.execute("UPDATE memories SET kind = 'task'")
+        connection.execute("UPDATE memories SET about = 'a', event = 'request/1' WHERE number = 3")
+        connection.execute("UPDATE memories SET about = 'a', event = 'task/a/1' WHERE number = 5")
+    with opened(path, count_max=1) as store:
+        store.add([memory('done', 'b', kind='task')])
+        assert store.forget(0) == 1
+        assert found(store, 'TV', '油', 'box') == [[2], [3], []]
 
 
 def test_interrupted_migration_changes_nothing_and_is_repeated(tmp_path, monkeypatch) -> None:

@@ -22,5 +22,5 @@ def test_sharing_and_retention_rules_apply_to_any_spelling_of_kind(
         numbers = store.add([Memory(0, kind, '4711', 1) for kind in kinds])
         assert len(store.search(Query(), '', 2)) == len(kinds)
         assert [each.number for each in store.search(Query(), 'other', 2)] == numbers[-1:]
-        assert [each.kind for each in store.shared('other', 0, 2)] == ['door']
+        assert [each.kind for each in store.shared('other', 0, 100, 2)] == ['door']
         assert store.forget(100) == len(kinds) - 1

@@ -25,7 +25,12 @@ from swarm_consensus.features.mapping.recall.protocol.sketch_exchange import (
 )
 from swarm_consensus.features.mapping.recall.settings import KindRules
 from swarm_consensus.features.mapping.recall.store.database import MemoryStore
-from swarm_consensus.features.mapping.recall.store.sketcher import QUIET_NS, REBUILD_NS, Sketcher
+from swarm_consensus.features.mapping.recall.store.sketcher import (
+    QUIET_NS,
+    REBUILD_NS,
+    STEP_COUNT,
+    Sketcher,
+)
 from swarm_consensus.features.mapping.recall.store.stems import word_stems
 
 WORDS = 'box boxes Tür tur skies sky running red_box object_17 17 café CAFE 箱子里 ___ of'.split()
@@ -33,7 +38,7 @@ SKETCH = Sketch(b'\1', 0, True)
 
 
 def opened(**rules: KindRules) -> closing[MemoryStore]:
-    return closing(MemoryStore(Path(':memory:'), rules, None, '', 100, ('b',)))
+    return closing(MemoryStore(Path(':memory:'), rules, None, '', 1_000, ('b',)))
 
 
 def knows(sketch: Sketch, query: Query) -> bool:
@@ -82,6 +87,34 @@ def test_forgotten_memory_is_removed_from_sketch() -> None:
         ((_, after),) = sketcher.changes(REBUILD_NS)
     assert knows(before, Query('oil')) and not knows(after, Query('oil'))
     assert knows(after, Query('gate'))
+
+
+def steps(sketcher: Sketcher, now_ns: int) -> list[list[Sketch | None]]:
+    """Return the sketches that each step publishes, until no step remains."""
+    published = [sketcher.changes(now_ns)]
+    while sketcher.is_behind:
+        published.append(sketcher.changes(now_ns))
+    return [[sketch for _, sketch in changes] for changes in published]
+
+
+def test_sketch_is_rebuilt_in_steps_and_withdrawn_meanwhile() -> None:
+    with opened(task=KindRules(keep_ns=SECOND)) as store:
+        store.add([memory('oil', kind='task'), *[memory('gate')] * 2 * STEP_COUNT, memory('key')])
+        sketcher = Sketcher(store)
+        [], [], [before] = steps(sketcher, SECOND)
+        store.forget(REBUILD_NS)
+        [withdrawn], [], [after] = steps(sketcher, REBUILD_NS)
+    assert withdrawn is None and knows(before, Query('oil'))
+    assert knows(after, Query('key')) and not knows(after, Query('oil'))
+
+
+def test_saturated_sketch_is_neither_completed_nor_sent() -> None:
+    with opened() as store:
+        texts = (' '.join(f'w{n}x{each}' for each in range(50)) for n in range(4 * STEP_COUNT))
+        store.add(list(map(memory, texts)))
+        # 1,000 texts of 400 characters would take 20 steps.
+        published = steps(Sketcher(store), SECOND)
+    assert 5 < len(published) < 10 and not any(published)
 
 
 def test_expired_withdrawn_or_previous_boot_sketch_is_not_used() -> None:

@@ -128,8 +128,8 @@ def test_memory_without_position_is_private_if_private_area_is_set(tmp_path: Pat
     assert 'the gate is closed' not in texts(store, Query(), 'robot_2')
 
 
-def test_retention_permanently_deletes_old_and_excess_memories(tmp_path: Path) -> None:
-    store = opened(tmp_path, {'object': KindRules(keep_ns=4 * SECOND)}, count_max=3)
+def test_retention_permanently_deletes_old_memories(tmp_path: Path) -> None:
+    store = opened(tmp_path, {'object': KindRules(keep_ns=4 * SECOND)})
     store.add(NOTES)
     assert store.forget(6 * SECOND - 1) == 1
     assert texts(store, Query('red box')) == ['two red boxes fell over', 'blue box']
@@ -186,7 +186,7 @@ def test_worker_reads_own_writes_and_flushes_on_shutdown(tmp_path: Path) -> None
     assert ask(worker, 'red') == ['red box']
     written = Asked()
     worker.add(NOTES[1], written)
-    assert written.wait() == 2
+    assert written.wait().number == 2
     worker.add(NOTES[2])
     worker.close()
     worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
@@ -216,7 +216,7 @@ def test_corrupt_store_file_is_set_aside_and_recreated(tmp_path: Path) -> None:
     worker = MemoryWorker(tmp_path, SETTINGS, warnings.append, lambda _: None, raise_it)
     written = Asked()
     worker.add(NOTES[0], written)
-    assert written.wait() == 1
+    assert written.wait().number == 1
     worker.close()
     (aside,) = tmp_path.glob('*.damaged-1')
     assert aside.read_bytes().startswith(b'no database')
@@ -246,7 +246,7 @@ def test_unwritable_store_returns_error_to_waiting_callers(tmp_path: Path) -> No
 
 
 def test_repeated_word_query_reflects_added_and_forgotten_memories(tmp_path):
-    store = opened(tmp_path, count_max=3)
+    store = opened(tmp_path, {'object': KindRules(keep_ns=3 * SECOND)})
     store.add(NOTES[:3])
     assert texts(store, Query('"red"')) == ['red box']
     store.add(NOTES[3:])
