@@ -218,6 +218,8 @@ topics:
   #speed_limit: speed_limit
   # Topic. Whether the worker keeps the robot in place.
   #keep_place: keep_place
+  # Topic. The worker's pose at a dock, while the localization is silent.
+  #odometry_pose: odometry_pose
   # Topic. Why the robot stands.
   #drive_status: drive_status
   # Topic. The pose, from the driver.
@@ -581,8 +583,12 @@ consensus:
   # Topic of a camera in `tracks_camera_info`, Image or CompressedImage, from which memories of
   # objects get a thumbnail. Empty: no thumbnails.
   #memory_camera: ""
-  # Maximum number of memories; the oldest are deleted first. Between 100 and 10000000 memories.
+  # Maximum number of automatic memories, and separately of notes; the oldest are deleted. Between
+  # 100 and 10000000 memories.
   #memory_count_max: 100000
+  # Maximum size of the memories on disk: half for automatic memories, and half for notes. Between
+  # 1000000 and 1000000000000 bytes.
+  #memory_bytes_max: 536870912
   # Missions that this robot can run: `package.module:function`, or
   # `<name>=package.module:function`.
   #missions: []
@@ -1471,7 +1477,8 @@ streams:
     # ROS topic whose messages are captured into the stream, relative to the robot's namespace.
     # Empty: only programs append records.
     #topic: ""
-    # Maximum size of the stream on disk; the oldest records are deleted first. Between 1000000 and
+    # Maximum size of the stream on disk; the oldest records are deleted first. The default is 16
+    # MiB for the streams of `event_streams`, and 256 MiB for `work_record`. Between 1000000 and
     # 1000000000000 bytes.
     #bytes_max: 67108864
     # Age after which a record is deleted. 0: no limit. Between 0 and 3153600000 s.

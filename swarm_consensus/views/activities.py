@@ -30,6 +30,7 @@ _REFUSAL_WORDS = {
     'nav2_inactive': 'Nav2 inactive',
     'nav2_unresponsive': 'Nav2 does not answer',
     'not_localized': 'not localized',
+    'pose_in_doubt': 'not localized',
     'starting': 'starting',
 }
 

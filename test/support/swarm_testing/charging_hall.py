@@ -9,10 +9,13 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.fleet.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.fleet.charging.protocol.board import PREFIX
 from swarm_consensus.features.fleet.charging.protocol.charging import Charging
+from swarm_consensus.features.fleet.charging.protocol.dock import dock_areas
 from swarm_consensus.features.fleet.charging.protocol.readings import BatteryReading, SupplyStatus
 from swarm_consensus.features.fleet.charging.settings import ChargingSettings
 from swarm_consensus.features.fleet.driving.protocol.calls import CallEnd
+from swarm_consensus.features.fleet.driving.protocol.dock_odometry import DockOdometry
 from swarm_consensus.features.fleet.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.fleet.driving.protocol.refusal import SENSORS_OFF, TaskRefusal
 from swarm_consensus.features.fleet.site.graph.cache import load_roadmap
 from swarm_consensus.features.fleet.site.graph.grid import read_floor
 from swarm_consensus.features.fleet.site.locations import Location
@@ -45,6 +48,7 @@ class HallRobot:
 
     :ivar ends: how each kind of call ends, if it does not succeed; a list is used up in order.
     :ivar docked_drives: the drives that began while the robot was in a dock.
+    :ivar lidar_off: set it to silence the localization.
     """
 
     recovered_ns = 0
@@ -68,6 +72,7 @@ class HallRobot:
         self.results = []
         self.ends = {}
         self.connected = True
+        self.lidar_off = False
         self.docked_drives = 0
         # The answers of the runtime.
         self.workers = []
@@ -88,6 +93,7 @@ class HallRobot:
             dock=None if self.settings.docking == 'none' else self,
             dock_m=self.dock_m,
         )
+        self._continued = DockOdometry(dock_areas(hall.site.locations, self.dock_m))
         survey = WorkerSurvey(self.name, self, has_routes=True)
         self.core = WorkerCore(hall.now_ns, Duty(self.gauge), self, ROADMAP, self.charging, survey)
 
@@ -97,11 +103,16 @@ class HallRobot:
         )
         self.gauge.read(now_ns, reading)
         odometry = self.odometry or self.at
-        self.core.locate(now_ns, RobotLocation(now_ns, *self.at, 0.0, (*odometry, 0.0)))
+        at = RobotLocation(now_ns, *self.at, 0.0, (*odometry, 0.0))
+        self._continued.presume(self.core.presumed_pose)
+        if self.lidar_off:
+            at = self._continued.advance(now_ns, at.smooth)
+        self.core.lidar_off = at is None
+        self.core.locate(now_ns, at or 'no transform')
         self.results += filter(None, [self.core.step(now_ns)])
 
     def refusal(self, *_):
-        return None
+        return TaskRefusal(SENSORS_OFF, 'its lidar is off') if self.lidar_off else None
 
     occupy = refusal
     cancel = refusal

@@ -9,6 +9,7 @@ from pathlib import Path
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.fleet.site.checks import site_settings
 from swarm_consensus.simulation.fleet.shift import TransportShift
+from swarm_testing.power_saver import PowerSaver
 
 MAP = Path(__file__).parents[3] / 'worlds' / 'two_rooms' / 'map.yaml'
 # Each kind of battery, and the server of its dock.
@@ -63,6 +64,8 @@ class DockTrial(TransportShift):
 
     :param restarts: the parts that restart, one after another.
     :param restart_every_s: the least time between two restarts.
+    :param lidar_start_s: how long a lidar stays off after the dock; None if it is always on.
+    :ivar savers: the switch of each robot's lidar, if it has one.
     :ivar restarted: the parts that have restarted.
     :ivar charges: how often a robot has got power.
     :ivar unexpected: the text of each kind of finding that no restart explains.
@@ -80,6 +83,7 @@ class DockTrial(TransportShift):
         charge_s: float = 1200.0,
         restarts: Iterable[str] = (),
         restart_every_s: float = 0.0,
+        lidar_start_s: float | None = None,
     ) -> None:
         dock = DOCKS[battery]
         text = FILE.format(
@@ -108,6 +112,10 @@ class DockTrial(TransportShift):
         # When all robots were last off duty.
         self._stalled_s = 0.0
         self._on_power: set[str] = set()
+        self.savers: dict[str, PowerSaver] = {}
+        if lidar_start_s is not None:
+            robots_by_name = self.fleet.robots.items()
+            self.savers = {name: PowerSaver(each, lidar_start_s) for name, each in robots_by_name}
 
     @property
     def turns(self) -> int:
@@ -142,6 +150,7 @@ class DockTrial(TransportShift):
             robot.dock.restart(swarm.now_s)
         elif part == 'worker':
             robot.start_worker(swarm.world.now_ns)
+            self._boot_saver(name)
         elif part == 'Nav2':
             robot.nav2.kill('all', swarm.now_s)
             swarm.run(DOWN_S)
@@ -153,7 +162,17 @@ class DockTrial(TransportShift):
         else:
             fleet.power_off(name)
             swarm.run(DOWN_S)
-            fleet.power_on(name)
+            self.power_on(name)
+
+    def power_on(self, name: str) -> None:
+        """Boot a robot that is off."""
+        self._restarted_s = self.swarm.now_s
+        self.fleet.power_on(name)
+        self._boot_saver(name)
+
+    def _boot_saver(self, name: str) -> None:
+        if name in self.savers:
+            self.savers[name].boot(self.fleet.robots[name])
 
     def _check(self) -> None:
         batteries = {name: each.body.battery for name, each in self.fleet.robots.items()}

@@ -7,6 +7,6 @@ NAV2_INPUT_DEAD = FindingKind(
     FindingGroup.RIGHT_OF_WAY,
     meaning='a costmap, the collision monitor, the localization or the gate [gets no '
     'data](nav-worker.md#sensors), so a robot with Nav2 does not drive',
-    fix='set the named value, or repair the sensor. Undock a robot that has [started with its '
-    'lidar off](charging.md#a-lidar-that-is-off-in-the-dock)',
+    fix='set the named value, or repair the sensor. Undock a robot that [does not know its '
+    'dock](charging.md#a-lidar-that-is-off-in-the-dock)',
 )

@@ -70,6 +70,12 @@ _DRIVER_NAMES = (
         **_DRIVER,
     ),
     topic(
+        'odometry_pose',
+        'geometry_msgs/msg/PoseStamped',
+        "The worker's pose at a dock, while the localization is silent.",
+        **_DRIVER,
+    ),
+    topic(
         'drive_status', 'diagnostic_msgs/msg/DiagnosticStatus', 'Why the robot stands.', **_DRIVER
     ),
 )
@@ -129,6 +135,7 @@ MANIFEST = Manifest(
                 'place_demand',
                 'stop_state',
                 'keep_place',
+                'odometry_pose',
                 'route_goal_pose',
                 'obstacle_query',
                 'amcl_pose',

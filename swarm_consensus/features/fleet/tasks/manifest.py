@@ -122,7 +122,10 @@ MANIFEST = Manifest(
             NAV_WORKER,
             'worker.nav_worker',
             validator='worker.validation:validate_worker',
-            publishes=('worker', 'worker_condition', 'hold_motion', 'keep_place', 'diagnostics'),
+            publishes=(
+                *('worker', 'worker_condition', 'hold_motion', 'keep_place', 'odometry_pose'),
+                'diagnostics',
+            ),
             subscribes=(
                 'stop_state',
                 'task_order',
@@ -130,6 +133,7 @@ MANIFEST = Manifest(
                 'worker_directive',
                 'battery_state',
                 'drive_status',
+                'scan',
                 'tf',
                 'tf_static',
                 'local_channel',

@@ -11,8 +11,10 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import asdict
 from functools import partial
 import json
+import math
 from typing import NamedTuple, Protocol
 
+from swarm_consensus.core.base.geometry.types import Pose
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Expected, Item, Put
@@ -47,7 +49,7 @@ class ChargerStore(Protocol):
 @value
 class ChargeEntry:
     """
-    The state that a robot publishes. A stored key may lack the last three fields.
+    The state that a robot publishes. A stored key may lack the last five fields.
 
     :param wants: the chargers for which it queues, nearest first.
     :param urgent: whether it takes no further task until it has charged.
@@ -57,6 +59,8 @@ class ChargeEntry:
     :param near: whether a holder may make room for it now.
     :param busy: whether it must finish a task first.
     :param wall_s: when it was written, by the robot's own clock.
+    :param dock_pose: its pose in the dock that it is in, enters or leaves; otherwise ().
+    :param powered: whether its battery reports a charger.
     """
 
     level: float = 1.0
@@ -68,6 +72,8 @@ class ChargeEntry:
     near: bool = True
     busy: bool = False
     wall_s: int = 0
+    dock_pose: Pose | tuple[()] = ()
+    powered: bool = False
 
     def gets_room(self, room_level: float) -> bool:
         """Return whether a holder makes room for this robot, if it does so below a level."""
@@ -233,9 +239,18 @@ def _differ(old: ChargeEntry, new: ChargeEntry) -> bool:
         or old.yields != new.yields
         or old.spot != new.spot
         or old.near != new.near
+        or old.dock_pose != new.dock_pose
+        or (bool(new.dock_pose) and old.powered != new.powered)
         or (new.urgent and old.busy != new.busy)
         or abs(old.range_m - new.range_m) > RANGE_CHANGE * new.range_m
     )
+
+
+def _pose_of(numbers: Sequence[float]) -> Pose | tuple[()]:
+    if not numbers:
+        return ()
+    x_m, y_m, yaw = map(float, numbers)
+    return (x_m, y_m, yaw) if math.isfinite(x_m + y_m + yaw) else ()
 
 
 def _parsed(text: str) -> ChargeEntry | None:
@@ -252,6 +267,8 @@ def _parsed(text: str) -> ChargeEntry | None:
             near=bool(data.get('near', True)),
             busy=bool(data.get('busy', False)),
             wall_s=int(data.get('wall_s', 0)),
+            dock_pose=_pose_of(data.get('dock_pose', ())),
+            powered=bool(data.get('powered', False)),
         )
     except (ValueError, TypeError, KeyError, OverflowError, RecursionError):
         return None

@@ -21,7 +21,8 @@ from swarm_consensus.features.fleet.charging.protocol.dock import DOCKED_M, Dock
 from swarm_consensus.features.fleet.charging.protocol.errand import ChargerDock, Errand, ErrandKind
 from swarm_consensus.features.fleet.charging.protocol.need import CALL_AHEAD, ChargeNeed, Urgency
 from swarm_consensus.features.fleet.charging.protocol.parking import NO_SPOT, WaitingSpot
-from swarm_consensus.features.fleet.charging.protocol.power import Power
+from swarm_consensus.features.fleet.charging.protocol.power import LAG_NS, Power
+from swarm_consensus.features.fleet.charging.protocol.presumption import DockPresumption, OtherRoute
 from swarm_consensus.features.fleet.charging.protocol.queue import (
     ChargerQueue,
     QueueRequest,
@@ -70,6 +71,8 @@ class RobotSituation:
     :param may_charge: False keeps it off the chargers, whatever its level.
     :param must_charge: True sends it to a charger until it is nearly full.
     :param blocked: the floor through which no route leads.
+    :param routes: those of the other robots; None while they are unknown.
+    :param lidar_off: whether the lidar sends nothing, if that is known.
     """
 
     located: RobotLocation | str
@@ -81,6 +84,8 @@ class RobotSituation:
     blocked: BlockedFloor | None = None
     may_charge: bool = True
     must_charge: bool = False
+    routes: tuple[OtherRoute, ...] | None = ()
+    lidar_off: bool = False
 
 
 class Charging:
@@ -115,6 +120,9 @@ class Charging:
         self._ways = ChargerWays(site, dock_m)
         board = ChargerBoard(robot, self._ways.chargers, store)
         self.queue = ChargerQueue(board, round(settings.charge_timeout * SECOND))
+        self.presumption = self.dock and DockPresumption(
+            self._ways.chargers, board, gauge=gauge, dock=self.dock, dock_m=dock_m
+        )
         self.errand: Errand | None = None
         self.unreached: dict[str, str] = {}
         self._need = ChargeNeed(gauge)
@@ -145,7 +153,12 @@ class Charging:
     @property
     def stays(self) -> bool:
         """Whether the robot must not be parked."""
-        return self.visit.charger is not None or self.visit.docked is not None
+        return bool(self.visit.charger or self.visit.docked or self.pose_problem)
+
+    @property
+    def pose_problem(self) -> str:
+        """Why the robot must not move on the pose that it has after a start in its dock, or ''."""
+        return self.presumption.obstacle if self.presumption else ''
 
     @property
     def level(self) -> float | None:
@@ -227,6 +240,8 @@ class Charging:
         """Return why charging keeps the robot from tasks."""
         if self.visit.stuck:
             return TaskRefusal('no_charger', self.visit.stuck)
+        if self.pose_problem:
+            return TaskRefusal('pose_in_doubt', self.pose_problem)
         status = self.status
         return TaskRefusal(status.code, status.text) if status and self.off_duty else None
 
@@ -256,7 +271,7 @@ class Charging:
             self._step_visit(now_ns, robot)
             self._choose_spot(now_ns, robot)
         self.errand = None
-        if robot.can_drive:
+        if robot.can_drive and not self.pose_problem:
             self.errand = self.visit.errand(now_ns) if self.stays else self._spot.errand
 
     def start_call(self, errand: Errand, told: EndCallback) -> Callable[[], object]:
@@ -287,6 +302,11 @@ class Charging:
                 self._sampled_ns = now_ns
                 self._ways.update()
                 self._measure_range(now_ns, at)
+        if self.presumption is not None:
+            is_settled = self.visit.power is not None or now_ns - robot.moved_ns >= LAG_NS
+            self.presumption.step(
+                now_ns, at, robot.routes, lidar_off=robot.lidar_off, is_settled=is_settled
+            )
         if self._level is not None and self._ways.ways_m and self.visit.charger is None:
             self._need.judge(self._level, self._way_share())
             if robot.must_charge and not self.is_nearly_full:
@@ -411,6 +431,8 @@ class Charging:
             near=self._is_near(),
             busy=not need.is_settled,
             wall_s=round(self._wall_s()),
+            dock_pose=self.presumption.kept if self.presumption else (),
+            powered=self.gauge.has_power,
         )
         blocked = self._ways.blocked()
         docked = self.visit.docked

@@ -83,6 +83,11 @@ class DockBelief:
         self._called_at: RobotLocation | None = None
 
     @property
+    def is_calling(self) -> bool:
+        """Whether a call to dock or undock is in progress."""
+        return self._is_calling
+
+    @property
     def has_evidence(self) -> bool:
         """Whether anything shows that the robot is docked, besides being near a charger."""
         if self.charger is None:

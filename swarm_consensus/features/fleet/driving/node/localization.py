@@ -79,15 +79,21 @@ class RobotLocator:
         self.by_odometry = False
         chains = [self._buffer.path_to_root(base) for base in self._bases]
         chain = next((chain for chain in chains if self._map in chain), None)
-        if chain is None:
-            return '; '.join([self._missing(chains), *self._problems.reasons.values()])
-        frames = chain[: chain.index(self._map)]
         now_ns = self._node.get_clock().now().nanoseconds
-        located = self._localized(now_ns, frames)
+        if chain is None:
+            frames = max(chains, key=len)
+            missing = '; '.join([self._missing(chains), *self._problems.reasons.values()])
+            located: RobotLocation | str = missing
+        else:
+            frames = chain[: chain.index(self._map)]
+            located = self._localized(now_ns, frames)
         if not isinstance(located, str):
             self.odometry.localized(located)
-        if self.age_ns > LAG_NS and self.odometry.at_dock:
-            return self._continued(now_ns, frames) or located
+        elif self.odometry.is_presumed:
+            # AMCL stamps its transform ahead, so even its first one gives no pose at once.
+            return self._continued(now_ns, frames, None) or located
+        if chain is not None and self.age_ns > LAG_NS and self.odometry.at_dock:
+            return self._continued(now_ns, frames, self._buffer.newest_ns(frames)) or located
         return located
 
     def _localized(self, now_ns: int, frames: list[str]) -> RobotLocation | str:
@@ -112,7 +118,9 @@ class RobotLocator:
             smooth = x_m, y_m, yaw
         return RobotLocation(newest_ns, x_m, y_m, yaw, smooth)
 
-    def _continued(self, now_ns: int, frames: list[str]) -> RobotLocation | str | None:
+    def _continued(
+        self, now_ns: int, frames: list[str], localized_ns: int | None
+    ) -> RobotLocation | str | None:
         """Return the pose at the time of the newest odometry, or None if it cannot be continued."""
         stamp_ns = self._buffer.newest_ns(frames[:-1])
         if not stamp_ns:
@@ -121,7 +129,7 @@ class RobotLocator:
         if age_ns > self._timeout_ns:
             self.odometry.interrupt()
             return None
-        if stamp_ns == self._buffer.newest_ns(frames):
+        if stamp_ns == localized_ns:
             # The odometry is late, not the localization.
             return None
         try:
@@ -129,10 +137,11 @@ class RobotLocator:
         except PerceptionError as error:
             self.odometry.interrupt()
             return str(error)
-        # Odometry that is left at the identity does not show rest.
-        located = self.odometry.advance(stamp_ns, odometry) if any(odometry) else None
+        # Odometry that is left at the identity does not show rest, but it begins there at a boot.
+        is_usable = any(odometry) or self.odometry.is_presumed
+        located = self.odometry.advance(stamp_ns, odometry) if is_usable else None
         if located is not None:
-            self.by_odometry = self.age_ns > self._timeout_ns
+            self.by_odometry = located.presumed or self.age_ns > self._timeout_ns
             self.age_ns = age_ns
         return located
 

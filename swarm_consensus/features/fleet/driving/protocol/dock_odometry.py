@@ -2,7 +2,8 @@
 Keeps the pose of a robot whose lidar is off in its dock, as that of a TurtleBot 4 is.
 
 AMCL sends no transform without a scan. The last pose stays true while the odometry shows rest,
-and the odometry is exact enough for the short drive out of the dock, but for no more.
+and the odometry is exact enough for the short drive out of the dock, but for no more. A robot that
+has started in its dock has no last pose, and begins with one that its worker presumes.
 """
 
 from __future__ import annotations
@@ -54,11 +55,19 @@ class DockOdometry:
         # None if the pose cannot be continued.
         self._track: _Track | None = None
         self._localized_ns: int | None = None
+        # The presumed pose until the odometry begins with it, and whether it has done so.
+        self._presumed: Pose | None = None
+        self._is_spent = False
 
     @property
     def at_dock(self) -> bool:
         """Whether the robot is known to be in the area of a dock."""
         return self._track is not None
+
+    @property
+    def is_presumed(self) -> bool:
+        """Whether `advance` continues a presumed pose."""
+        return self._presumed is not None if self._track is None else self._track.start.presumed
 
     @property
     def drift_m(self) -> float:
@@ -70,8 +79,17 @@ class DockOdometry:
         if at.stamp_ns == self._localized_ns:
             return
         self._localized_ns = at.stamp_ns
+        self._presumed = None
         is_inside = self._is_inside((at.x_m, at.y_m))
         self._track = _Track(at, newest=at.smooth, counted=at.smooth[:2]) if is_inside else None
+
+    def presume(self, pose: Pose | None) -> None:
+        """Offer a pose for a robot that has none; None withdraws it. An offer is used only once."""
+        if pose is None and self.is_presumed:
+            self._track = None
+        has_pose = self._track is not None and not self._track.has_gap
+        self._is_spent = pose is not None and (self._is_spent or has_pose)
+        self._presumed = None if self._is_spent else pose
 
     def interrupt(self) -> None:
         """Record that the odometry is silent. The pose is kept only if it returns unchanged."""
@@ -80,20 +98,25 @@ class DockOdometry:
 
     def advance(self, stamp_ns: int, odometry: Pose) -> RobotLocation | None:
         """Return the pose for the newest odometry; None until the localization resumes."""
+        if self._track is None and self._presumed is not None:
+            start = RobotLocation(stamp_ns, *self._presumed, smooth=odometry, presumed=True)
+            self._track = _Track(start, newest=odometry, counted=odometry[:2])
+            self._presumed = None
+            self._is_spent = True
         track = self._track
         if track is None:
             return None
         if (step_m := math.dist(track.counted, odometry[:2])) >= STEP_MIN_M:
             track.counted = odometry[:2]
             track.driven_m += step_m
-        x_m, y_m, yaw = _continued(track.start, odometry)
+        x_m, y_m, yaw = continued_pose(track.start, odometry)
         is_near = track.driven_m <= DRIVEN_MAX_M and self._is_inside((x_m, y_m))
         if not (is_near and _is_continuous(track, odometry)):
             self._track = None
             return None
         track.newest = odometry
         track.has_gap = False
-        return RobotLocation(stamp_ns, x_m, y_m, yaw, smooth=odometry)
+        return RobotLocation(stamp_ns, x_m, y_m, yaw, odometry, track.start.presumed)
 
     def _is_inside(self, point: Point) -> bool:
         return any(math.dist(point, area.centre) <= area.radius_m for area in self._areas)
@@ -107,7 +130,7 @@ def _is_continuous(track: _Track, odometry: Pose) -> bool:
     return step_m <= REST_M and turn_rad <= REST_RAD
 
 
-def _continued(start: RobotLocation, odometry: Pose) -> Pose:
+def continued_pose(start: RobotLocation, odometry: Pose) -> Pose:
     """Return the pose on the map after the motion from `start.smooth` to `odometry`."""
     start_x_m, start_y_m, start_yaw = start.smooth
     x_m, y_m, yaw = odometry

@@ -26,6 +26,7 @@ class RobotLocation:
 
     :param stamp_ns: None if all transforms are static, so neither motion nor rest can be detected.
     :param smooth: x, y and yaw in the frame of its odometry, which does not jump.
+    :param presumed: whether it rests on being in a dock, and not on any localization.
     """
 
     stamp_ns: int | None
@@ -33,6 +34,7 @@ class RobotLocation:
     y_m: float
     yaw: float
     smooth: Pose
+    presumed: bool = False
 
 
 @value

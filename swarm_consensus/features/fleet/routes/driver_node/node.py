@@ -15,6 +15,7 @@ import sys
 import time
 from typing import Any
 
+from geometry_msgs.msg import PoseStamped
 from nav2_msgs.action import NavigateToPose
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
@@ -66,6 +67,8 @@ POLL_S = 0.5
 STEP_MAX_S = 0.5
 # Maximum wait at shutdown for the controller to end its goal.
 LEAVE_S = 3.0
+# The worker repeats its pose at a dock twice a second. It counts as withdrawn after this long.
+WORKER_POSE_NS = 3 * SECOND
 # The feedback's `number_of_recoveries` is an int16.
 RECOVERIES_MAX = 2**15 - 1
 
@@ -82,6 +85,8 @@ class RouteDriverNode(ManagedNode):
         self._settings.warn_of_unknown()
         # When the newest goal began.
         self._begun_ns = 0
+        # When the worker has last sent its pose at a dock.
+        self._worker_pose_ns = 0
 
     def configure(self) -> None:
         values: Any = self._settings.values
@@ -171,6 +176,7 @@ class RouteDriverNode(ManagedNode):
         subscribe(msg.PlaceDemand, 'place_demand', self._on_demand, LATCHED)
         subscribe(msg.StopState, 'stop_state', self._on_stop, LATCHED)
         subscribe(Float64, 'keep_place', self._on_keep_place, LATCHED)
+        subscribe(PoseStamped, 'odometry_pose', self._on_worker_pose, 1)
         park = self.create_service(Trigger, 'park', self._on_park, callback_group=group)
         self._entities.append(partial(self.destroy_service, park))
 
@@ -245,6 +251,14 @@ class RouteDriverNode(ManagedNode):
         else:
             self._goals.work_s = message.data
 
+    def _on_worker_pose(self, message: PoseStamped) -> None:
+        try:
+            self._locator.odometry.presume(self._locator.on_map(message))
+        except PerceptionError as error:
+            self.get_logger().warning(f'invalid odometry_pose: {error}', throttle_duration_sec=10.0)
+        else:
+            self._worker_pose_ns = self._now_ns()
+
     def _on_park(self, request: Trigger.Request, response: Trigger.Response) -> Trigger.Response:
         response.success = self._goals.park()
         response.message = '' if response.success else 'the robot has a goal; cancel it first'
@@ -286,6 +300,8 @@ class RouteDriverNode(ManagedNode):
         if not self._server.active:
             return
         now_ns = self._now_ns()
+        if now_ns - self._worker_pose_ns > WORKER_POSE_NS:
+            self._locator.odometry.presume(None)
         located = self._locator.find()
         deviation_m = self._covariance.deviation_m + self._locator.odometry.drift_m
         if deviation_m == math.inf:

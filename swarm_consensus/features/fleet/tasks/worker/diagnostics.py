@@ -14,7 +14,10 @@ from swarm_consensus.features.fleet.driving.node.input_monitor import InputMonit
 from swarm_consensus.features.fleet.driving.protocol.refusal import SENSORS_OFF, TaskRefusal
 from swarm_consensus.features.fleet.tasks.protocol.directive import is_progress_code
 from swarm_consensus.features.fleet.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.fleet.tasks.worker.findings import worker_findings
+from swarm_consensus.features.fleet.tasks.worker.findings import (
+    silent_lidar_finding,
+    worker_findings,
+)
 
 DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
@@ -24,7 +27,10 @@ REPEAT_S = 10.0
 class WorkerDiagnostics:
     """Publishes the state of a worker."""
 
-    def __init__(self, node: ManagedNode, core: WorkerCore, inputs: InputMonitor | None) -> None:
+    def __init__(
+        self, node: ManagedNode, core: WorkerCore, inputs: InputMonitor | None, scan_topic: str
+    ) -> None:
+        self._scan_topic = scan_topic
         self._inputs = inputs
         self._node = node
         self._core = core
@@ -83,7 +89,10 @@ class WorkerDiagnostics:
                 text = self._waits
         if (battery := core.duty.battery.level(now_ns)) is not None:
             values.append(KeyValue(key='battery', value=f'{battery:.2f}'))
-        if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
+        if level == DiagnosticStatus.WARN and core.lidar_off:
+            # This is also why the gate holds the robot.
+            values.append(findings_value([silent_lidar_finding(core, self._scan_topic)]))
+        elif level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
             values.append(findings_value([missing_transform(text)]))
         elif level == DiagnosticStatus.WARN and refusal and refusal.code == SENSORS_OFF:
             fix = 'the robot is not docked, so check its lidar and its localization'

@@ -1,4 +1,4 @@
-"""The findings of a worker that is not paused. This module needs no ROS."""
+"""The findings of a worker. This module needs no ROS."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.fleet.charging.finding_kinds import BATTERY_LOW
 from swarm_consensus.features.fleet.charging.findings import charging_findings
+from swarm_consensus.features.fleet.driving.inputs.report import input_finding
 from swarm_consensus.features.fleet.tasks.finding_kinds import LONG_WAIT, ROBOT_STUCK
 from swarm_consensus.features.fleet.tasks.protocol.directive import DirectiveKind
 from swarm_consensus.features.fleet.tasks.protocol.execution.worker_core import WorkerCore
@@ -38,6 +39,18 @@ def worker_findings(
         text = f'the battery is at {level:.0%}, below its reserve, and the robot does not charge'
         found.append(BATTERY_LOW.finding(text, _charging_advice(core, now_ns)))
     return found
+
+
+def silent_lidar_finding(core: WorkerCore, topic: str) -> Finding:
+    """Return the finding about a robot that has no pose, and whose lidar sends nothing."""
+    text = f'the robot has no pose, and its lidar sends nothing on {topic}'
+    fix = 'check the lidar and its driver'
+    presumption = core.charging.presumption if core.charging else None
+    if presumption and presumption.doubt:
+        text += f'; it does not undock, since {presumption.doubt}'
+    if presumption:
+        fix = f'if the lidar is off in a dock, undock the robot by hand; otherwise {fix}'
+    return input_finding(text, fix)
 
 
 def _runs_flat(core: WorkerCore, now_ns: int) -> bool:

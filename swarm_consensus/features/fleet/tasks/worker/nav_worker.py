@@ -16,12 +16,14 @@ import sys
 import time
 from typing import Any
 
+from geometry_msgs.msg import PoseStamped
 from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import BatteryState
 from std_msgs.msg import String
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.api.base_client import BaseClient
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.ros.executor import node_main
@@ -35,7 +37,12 @@ from swarm_consensus.features.fleet.charging.protocol.dock import dock_areas
 from swarm_consensus.features.fleet.charging.protocol.readings import BatteryReading
 from swarm_consensus.features.fleet.driving.node.input_monitor import InputMonitor
 from swarm_consensus.features.fleet.driving.node.localization import RobotLocator
-from swarm_consensus.features.fleet.driving.node.navigator import Navigator, RouteNavigator
+from swarm_consensus.features.fleet.driving.node.navigator import (
+    Navigator,
+    RouteNavigator,
+    stamped_pose,
+)
+from swarm_consensus.features.fleet.driving.node.scan_watch import ScanWatch
 from swarm_consensus.features.fleet.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.client.duty import DutyReason
@@ -185,6 +192,11 @@ class NavWorker(ManagedNode):
     def _create_topics(self, group: MutuallyExclusiveCallbackGroup) -> None:
         self._gate = self.create_publisher(String, 'hold_motion', 1)
         self._entities.append(lambda: self.destroy_publisher(self._gate))
+        self._odometry_pose = self.create_publisher(PoseStamped, 'odometry_pose', 1)
+        self._entities.append(lambda: self.destroy_publisher(self._odometry_pose))
+        timeout_ns = round(self._settings.values['sensor_timeout'] * SECOND)
+        self._scan = ScanWatch(self, group, self._now_ns, timeout_ns)
+        self._entities.append(self._scan.destroy)
         battery = self.create_subscription(
             BatteryState, 'battery_state', self._on_battery, BATTERY, callback_group=group
         )
@@ -201,7 +213,7 @@ class NavWorker(ManagedNode):
             WorkerDirective, 'worker_directive', self._on_directive, STOP, callback_group=group
         )
         self._entities.append(lambda: self.destroy_subscription(directives))
-        self._diagnostics = WorkerDiagnostics(self, self._core, self._inputs)
+        self._diagnostics = WorkerDiagnostics(self, self._core, self._inputs, self._scan.topic)
         self._entities.append(self._diagnostics.destroy)
 
     def _create_timers(self, group: MutuallyExclusiveCallbackGroup) -> None:
@@ -265,8 +277,11 @@ class NavWorker(ManagedNode):
         self._navigator.look()
         if self._inputs is not None:
             self._inputs.poll(navigator_available=self._navigator.driver.available)
+        self._scan.poll(is_needed=self._core.position is None)
+        self._core.lidar_off = self._scan.is_off
         if self._step_timer.is_canceled():
             self._step()
+        self._share_pose()
         self._handler.poll()
         if self._core.gate_hold or self._holds_gate:
             self._publish_gate_hold()
@@ -303,9 +318,17 @@ class NavWorker(ManagedNode):
             self._handler.finish(result)
 
     def _locate(self) -> None:
+        self._localization.odometry.presume(self._core.presumed_pose)
         self._core.locate(self._now_ns(), self._localization.find())
         if self._inputs is not None and self._navigator is not None:
             self._navigator.driver.input_refusal = self._inputs.refusal
+
+    def _share_pose(self) -> None:
+        """Give route_driver the pose at a dock, since it may have started without one."""
+        at = self._core.located
+        if self._localization.by_odometry and not isinstance(at, str):
+            pose = stamped_pose(self._settings.values['map_frame'], (at.x_m, at.y_m, 0.0), at.yaw)
+            self._odometry_pose.publish(pose)
 
     def _publish_gate_hold(self) -> None:
         """Close the gate, renew the hold, or release it."""

@@ -6,55 +6,9 @@ import pytest
 from swarm_testing.dock_trial import DockTrial
 from swarm_testing.seeds import rest_in_soak
 
-from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.fleet.charging.protocol.dock import dock_areas
-from swarm_consensus.features.fleet.driving.inputs import topics
-from swarm_consensus.features.fleet.driving.inputs.check import InputCheck, ObservedNode
 from swarm_consensus.features.fleet.driving.inputs.report import InputState
-from swarm_consensus.features.fleet.driving.protocol.dock_odometry import DockOdometry
 
 FAST = {'start': 0.19, 'charge_s': 100.0, 'range_m': 300.0}
-SCAN = topics.NodeInput(topics.LOCAL_COSTMAP, '/scan', topics.SCAN)
-NODES = {topics.LOCAL_COSTMAP: ObservedNode([SCAN], {})}
-
-
-class PowerSaver:
-    """Switches one robot's lidar, and checks at each step that Nav2 has no goal without it."""
-
-    def __init__(self, robot, start_s):
-        self.start_s = start_s
-        self.states = set()
-        self._robot = robot
-        self._locate = robot.locate
-        self._check = InputCheck('/', 2 * SECOND, ())
-        self._odometry = DockOdometry(dock_areas(robot._site.named(), 0.7))
-        self._docked_ns = None
-        robot.locate = self.locate
-
-    def locate(self, now_ns):
-        robot = self._robot
-        if robot.body.battery.charging:
-            self._docked_ns = now_ns
-        is_on = self._docked_ns is None or now_ns - self._docked_ns > self.start_s * SECOND
-        robot.body.lidar_works = is_on
-        at = self._locate(now_ns)
-        if is_on:
-            self._odometry.localized(at)
-        else:
-            assert robot.nav2.goal is None
-            at = self._odometry.advance(now_ns, at.smooth)
-            assert math.dist((at.x_m, at.y_m), robot.body.position) < 0.2
-        received = ['/scan'] if is_on else []
-        report = self._check.poll(
-            now_ns,
-            NODES,
-            received,
-            navigator=topics.NavigatorKind.NAV2,
-            at_dock=self._odometry.at_dock,
-        )
-        self.states.add(report.state)
-        robot.routes.input_refusal = report.refusal(by_odometry=False)
-        return at
 
 
 @pytest.fixture(autouse=True)
@@ -65,18 +19,17 @@ def _own_cache(tmp_path, monkeypatch):
 @pytest.mark.slow
 @pytest.mark.parametrize(('robots', 'seed'), rest_in_soak([(1, 1), (3, 2), (3, 3)]))
 def test_robots_undock_wait_for_their_scan_and_then_work(robots, seed):
-    trial = DockTrial('counter', robots=robots, seed=seed, **FAST)
-    savers = [PowerSaver(robot, start_s=15) for robot in trial.fleet.robots.values()]
+    trial = DockTrial('counter', robots=robots, seed=seed, lidar_start_s=15, **FAST)
     assert trial.run(1500, lambda: trial.done >= 2 * robots)
     assert (trial.turns, trial.contacts, trial.failed, trial.unexpected) == (0, 0, 0, {})
-    for saver in savers:
+    for saver in trial.savers.values():
         assert saver.states == {InputState.CHECKING, InputState.LIVE, InputState.OFF_AT_DOCK}
 
 
 def test_robot_whose_lidar_stays_off_hands_its_task_back_and_is_reported():
-    trial = DockTrial('counter', robots=1, misses=0.0, **FAST)
+    trial = DockTrial('counter', robots=1, misses=0.0, lidar_start_s=math.inf, **FAST)
     robot = trial.fleet.robots['robot_1']
-    saver = PowerSaver(robot, start_s=math.inf)
+    saver = trial.savers['robot_1']
     assert trial.run(400, lambda: saver.states > {InputState.OFF_AT_DOCK} and robot.has_task)
     assert trial.run(100, lambda: 'worker-paused' in trial.unexpected)
     assert 'local_costmap reads /scan' in trial.unexpected['worker-paused']
@@ -84,3 +37,23 @@ def test_robot_whose_lidar_stays_off_hands_its_task_back_and_is_reported():
     saver.start_s = 0
     assert trial.run(300, lambda: trial.done)
     assert trial.failed == 0
+
+
+@pytest.mark.parametrize('part', rest_in_soak(['robot', 'worker']))
+def test_robot_that_starts_in_its_dock_undocks_and_works(part):
+    trial = DockTrial('counter', robots=1, misses=0.0, lidar_start_s=15, **FAST)
+    assert trial.run(200, lambda: trial.fleet.robots['robot_1'].body.battery.charging)
+    trial.restart('robot_1', part)
+    assert trial.run(300, lambda: trial.done)
+    assert (trial.turns, trial.contacts, trial.failed, trial.unexpected) == (0, 0, 0, {})
+
+
+@pytest.mark.parametrize('seed', rest_in_soak([1, 2, 3], kept=0))
+def test_fleet_works_through_restarts_in_its_docks(seed):
+    parts = ['robot', 'docking server', 'worker', 'consensus_node', 'robot']
+    trial = DockTrial(
+        'counter', robots=3, seed=seed, restarts=parts, restart_every_s=30, lidar_start_s=2, **FAST
+    )
+    assert trial.run(1500, lambda: trial.restarted == parts and trial.done >= 4)
+    assert trial.run(300, lambda: all(each.worker.position for each in trial.fleet.robots.values()))
+    assert (trial.turns, trial.contacts, trial.failed) == (0, 0, 0)

@@ -45,3 +45,17 @@ def test_pose_outlasts_a_gap_of_the_odometry_only_at_rest(odometry, moved):
     assert odometry.advance(2, REST)
     odometry.interrupt()
     assert odometry.advance(3, moved) is None
+
+
+def test_presumed_pose_never_replaces_one_and_is_used_once(odometry):
+    dock = 1.0, 3.5, 0.0
+    odometry.presume(dock)
+    assert not odometry.advance(2, REST).presumed
+    assert odometry.advance(3, (0.0, 0.0, 0.0)) is None
+    odometry.presume(dock)
+    assert odometry.advance(4, (0.0, 0.0, 0.0)) is None
+    odometry.presume(None)
+    odometry.presume(dock)
+    assert odometry.advance(5, (0.0, 0.0, 0.0)).presumed
+    odometry.presume(None)
+    assert odometry.advance(6, (0.0, 0.0, 0.0)) is None

@@ -87,3 +87,17 @@ def test_pose_outlasts_the_localization_only_at_a_dock_with_odometry(dock_x, odo
         assert frames.locator.by_odometry == (kept and now_s > 3)
     assert isinstance(at, str) != kept
     assert 's old' in frames.find(103)
+
+
+def test_presumed_pose_lasts_from_a_boot_until_the_first_localization_gives_one():
+    frames = Frames([DockArea((6.0, 0.0), 0.75)])
+    frames.send('/tf', 'odom', 'base_link', 0.0)
+    assert 'nobody publishes' in frames.find()
+    frames.locator.odometry.presume((6.0, 0.0, 0.0))
+    assert (frames.find().x_m, frames.locator.by_odometry) == (6.0, True)
+    # AMCL stamps its transform 1 s ahead.
+    frames.send('/tf', 'map', 'odom', 6.25, 3)
+    frames.send('/tf', 'odom', 'base_link', -0.25, 2)
+    assert (frames.find(2).x_m, frames.find(2).presumed) == (5.75, True)
+    frames.send('/tf', 'odom', 'base_link', -0.25, 3)
+    assert (frames.find(3).x_m, frames.find(3).presumed) == (6.0, False)

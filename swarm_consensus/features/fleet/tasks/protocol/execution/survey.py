@@ -8,6 +8,7 @@ from typing import Protocol
 
 from swarm_consensus.core.base.geometry.types import point_to_mm
 from swarm_consensus.core.base.units import SECOND, to_mm
+from swarm_consensus.features.fleet.charging.protocol.presumption import OtherRoute
 from swarm_consensus.features.fleet.site.blockages import Blockage, BlockageKind, BlockedFloor
 from swarm_consensus.features.fleet.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.fleet.tasks.protocol.explanations import WorkerSummary
@@ -69,11 +70,13 @@ class WorkerSurvey:
     :param has_routes: whether the site has right of way.
     :ivar lent: whether a mission has the robot.
     :ivar blocked: the floor that is closed, or that a lost robot holds; None if there is none.
+    :ivar routes: those of the other robots; None before the first answer.
     """
 
     def __init__(self, robot: str, port: SurveyPort, *, has_routes: bool) -> None:
         self.lent = False
         self.blocked: BlockedFloor | None = None
+        self.routes: tuple[OtherRoute, ...] | None = None if has_routes else ()
         self._robot = robot
         self._port = port
         self._has_routes = has_routes
@@ -107,11 +110,16 @@ class WorkerSurvey:
     def _take_routes(self, areas: Iterable[ListedArea], routes: Iterable[ListedRoute]) -> None:
         blockages = [_closed_floor(each) for each in areas]
         clearance_mm = 0
+        others = []
         for route in routes:
             if route.robot == self._robot:
                 clearance_mm = to_mm(route.clearance)
-            elif route.state in ('lost', 'conflict') and route.seconds >= LOST_S:
+                continue
+            points = tuple(zip(route.x, route.y, strict=True))
+            others.append(OtherRoute(route.robot, points, route.clearance, route.state == 'lost'))
+            if route.state in ('lost', 'conflict') and route.seconds >= LOST_S:
                 blockages.append(_held_floor(route))
+        self.routes = tuple(others)
         self.blocked = BlockedFloor(tuple(blockages), clearance_mm) if blockages else None
 
 

@@ -6,7 +6,7 @@ from collections import deque
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.base.geometry.types import Point, Point3
+from swarm_consensus.core.base.geometry.types import Point, Point3, Pose
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.fleet.charging.protocol.charging import Charging, RobotSituation
@@ -90,6 +90,7 @@ class WorkerCore:
     :param charging: decides about charging, if the site has chargers.
     :param survey: what the swarm knows, if there is a site.
     :param directed: follows the runtime's directives.
+    :ivar lidar_off: whether the lidar is known to send nothing; set by the caller.
     """
 
     def __init__(
@@ -105,6 +106,7 @@ class WorkerCore:
         self.duty = duty
         self.charging = charging
         self.directed = directed or DirectedDrive()
+        self.lidar_off = False
         self._driver = driver
         self._runs = RunFactory(driver, roadmap)
         self._survey = survey
@@ -147,6 +149,12 @@ class WorkerCore:
     def located(self) -> RobotLocation | str:
         """The robot's pose, or the reason why it is unknown."""
         return self._progress.located
+
+    @property
+    def presumed_pose(self) -> Pose | None:
+        """The pose in the dock with which the odometry begins, if there is no localization."""
+        presumption = self.charging.presumption if self.charging else None
+        return presumption.pose if presumption else None
 
     @property
     def gate_hold(self) -> str:
@@ -364,7 +372,8 @@ class WorkerCore:
             errand = None
         if (errand_run := self._errands.switch_to(now_ns, errand)) is not None:
             return errand_run
-        must_wait = self._is_docked or self._sensors.waits
+        is_in_doubt = self.charging is not None and self.charging.pose_problem
+        must_wait = self._is_docked or self._sensors.waits or is_in_doubt
         if must_wait and task is not None and not task.stop_ordered:
             # The task waits until the robot has left its charger, and can see.
             return None
@@ -388,6 +397,8 @@ class WorkerCore:
                 blocked=None if self._survey is None else self._survey.blocked,
                 may_charge=kind not in (DirectiveKind.PARK, DirectiveKind.GO_TO),
                 must_charge=kind is DirectiveKind.CHARGE,
+                routes=() if self._survey is None else self._survey.routes,
+                lidar_off=self.lidar_off,
             )
             charging.step(now_ns, situation)
             leaves_wait = kind is DirectiveKind.WAIT_AT and charging.off_duty
