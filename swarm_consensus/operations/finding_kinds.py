@@ -44,6 +44,14 @@ FIREWALL = FindingKind(
     meaning="a host is up, but the link's ports are blocked on the path",
     fix='[open the named ports](network.md#ports)',
 )
+PORTS_SILENT = FindingKind(
+    'ports-silent',
+    FindingGroup.NETWORK,
+    meaning="a host is up, but the link's ports are silent. A paused process and a firewall look "
+    'the same',
+    fix='check that the robot is not stopped or frozen; if it runs, '
+    '[open the named ports](network.md#ports)',
+)
 MULTICAST_BLOCKED = FindingKind(
     'multicast-blocked',
     FindingGroup.NETWORK,

@@ -24,6 +24,7 @@ from swarm_consensus.core.health.finding_kinds import (
     NODE_SILENT,
     OTHER_GENERATION,
     RECOVERY_UNCONFIRMED,
+    ROBOT_PAUSED,
     SETTINGS_DIFFER,
     TASK_PROBLEM,
     TOPIC_NO_PUBLISHER,
@@ -40,6 +41,7 @@ _WITHOUT_EVIDENCE = (DETECTOR_FAILED.code, BELIEFS_UNUSED.code)
 SYMPTOMS = {
     DISK_FULL.code: (NO_PROGRESS.code,),
     DISK_SLOW.code: (NO_PROGRESS.code,),
+    ROBOT_PAUSED.code: (NO_PROGRESS.code,),
     NODE_SILENT.code: _WITHOUT_EVIDENCE,
     RECOVERY_UNCONFIRMED.code: (OTHER_GENERATION.code,),
 }

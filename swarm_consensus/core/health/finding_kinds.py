@@ -210,6 +210,13 @@ DISK_SLOW = FindingKind(
     meaning='a typical write takes over 0.1 s, or recent writes have stalled',
     fix="move [the storage](storage.md), or other programs' writes, to another disk",
 )
+ROBOT_PAUSED = FindingKind(
+    'robot-paused',
+    FindingGroup.MACHINE,
+    meaning="a write to a robot's disk hangs, or its process [stood still]"
+    '(middleware.md#a-process-that-stands-still) for 5 s or more in the last minute',
+    fix='check its disk, its load, and what suspends it or its container',
+)
 
 TOPIC_NO_PUBLISHER = FindingKind(
     'topic-no-publisher',

@@ -17,6 +17,9 @@ import threading
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.wrapper import Arguments, StorageWrapper
 
+# If one write takes longer, the disk counts as broken and the standby thread stops covering for it.
+STAND_IN_S_MAX = 10.0
+
 
 class WatchedStorage(StorageWrapper):
     """

@@ -17,7 +17,7 @@ from typing import Protocol
 
 from swarm_consensus.core.base.backlog import Backlog
 from swarm_consensus.core.decide.runtime.waited_inputs import input_after_wait
-from swarm_consensus.core.loop.disk_wait import WatchedStorage
+from swarm_consensus.core.loop.disk_wait import STAND_IN_S_MAX, WatchedStorage
 from swarm_consensus.core.loop.values.events import Input, Notice, Output
 from swarm_consensus.core.loop.values.ports import Clock, Inbox
 from swarm_consensus.core.ros.processes.progress import PROGRESS
@@ -26,8 +26,6 @@ from swarm_consensus.core.ros.processes.progress import PROGRESS
 STEP_INPUTS_MAX = 256
 # Maximum number of frames buffered during a slow write; the middleware buffers some more.
 KEPT_MAX = 16_384
-# If one write takes longer, the disk counts as broken and the standby thread stops covering for it.
-STAND_IN_S_MAX = 10.0
 # Writes that take at least this long are reported.
 STALL_WARNING_S = 0.5
 
@@ -101,9 +99,9 @@ class Driver:
         self._inbox = inbox
         self._patience_s = patience_s
         self._inputs: deque[_Queued] = deque()
-        # Set by the standby thread: buffered frames, duration of the stall, and any error.
+        # Set by the standby thread: buffered frames, the start of a stall, and any error.
         self._buffered_frames: deque[_Queued] = deque()
-        self._stalled_s = 0.0
+        self._stall_start_s: float | None = None
         self._standby_error: Exception | None = None
         self._ended = threading.Event()
         # Set before the final queue check, so a producer that enqueues an item and then reads False
@@ -213,8 +211,9 @@ class Driver:
             outputs = runtime.step(inputs)
             if self._standby_error is not None:
                 raise self._standby_error
-            if self._stalled_s:
-                outputs += self._report_stall()
+            if self._stall_start_s is not None:
+                outputs.append(_stall_notice(time.monotonic() - self._stall_start_s))
+                self._stall_start_s = None
             if outputs:
                 self._deliver(outputs)
 
@@ -238,9 +237,12 @@ class Driver:
 
     def _watch_slow_writes(self, runtime: Steppable, disk: WatchedStorage) -> None:
         """Wait for a slow write and send heartbeats until it completes."""
+        waited_s = 0.0
 
         def send_keepalive() -> None:
             runtime.send_keepalive()
+            if waited_s >= STALL_WARNING_S:
+                self._stall_start_s = time.monotonic() - waited_s
             if len(self._buffered_frames) < KEPT_MAX:
                 frames = self._take_frames(sleep_ns=round(self._patience_s * 1e9))
                 now_ns = self._now_ns()
@@ -266,15 +268,11 @@ class Driver:
                 except Exception as error:  # noqa: BLE001 -- the runtime's thread ends with it
                     self._standby_error = error
                     return
-                self._stalled_s = waited_s
 
-    def _report_stall(self) -> list[Output]:
-        stalled_s = self._stalled_s
-        self._stalled_s = 0.0
-        if stalled_s < STALL_WARNING_S:
-            return []
-        text = f'a disk write took {stalled_s:.1f} s; this robot made no decisions during that time'
-        return [Notice(text, warning=True)]
+
+def _stall_notice(stalled_s: float) -> Notice:
+    text = f'a disk write took {stalled_s:.1f} s; this robot made no decisions during that time'
+    return Notice(text, warning=True)
 
 
 def _pop_oldest(queue: deque[_Queued], count_max: int, now_ns: int) -> list[Input]:

@@ -194,6 +194,7 @@ class FrameReceiver:
         if receipt.contact is _REBOOTED:
             self._sender.links.forget(header.sender)
             self._members.note_isolation(header.sender, False, now_ns)
+            self._members.note_disk_wait(header.sender, False, now_ns)
         self._releases.forget(header.sender)
 
     def _reassemble_batches(

@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decide.beliefs.belief_health import NoEvidence
 from swarm_consensus.core.log.raft.messages import MESSAGE_TYPES
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.notices import pause_notice
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.members.admission import Admission, NotNamed
 from swarm_consensus.core.members.leader.reach import LeaderReachability
@@ -125,9 +127,11 @@ class MessageDispatcher:
         self._belief_health.receive(receipt.sender, message, now_ns)
 
     def _on_reachability(
-        self, receipt: Receipt[object], message: Reachability, now_ns: int, _: list[Output]
+        self, receipt: Receipt[object], message: Reachability, now_ns: int, outputs: list[Output]
     ) -> None:
         self._sender.overlay.receive(receipt.sender, message, now_ns)
+        if message.paused_ms > 0:
+            outputs.append(pause_notice(receipt.sender, message.paused_ms * MILLISECOND))
 
     def _on_unknown(self, _: Receipt[object], __: Unknown, ___: int, ____: list[Output]) -> None:
         self._dropped['UNKNOWN_KIND'] += 1

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import SUBJECT_CHARACTERS_MAX
 from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.status import RaftStatus
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.values.events import Notice, Output
+from swarm_consensus.core.members.pauses import CAUSES
 from swarm_consensus.core.radio.pacing.allowances import Allowances
 from swarm_consensus.core.radio.wire.frame import LimitedSender
+
+
+def pause_notice(robot: str, pause_ns: int) -> Notice:
+    """Return the notice that a robot runs again."""
+    return Notice(f'{robot} was paused for {pause_ns / SECOND:.1f} s: {CAUSES}', warning=True)
 
 
 class RaftNotices:
@@ -30,7 +37,9 @@ class RaftNotices:
         for robot in sorted(set(self._alive) - set(alive) - self._members.left):
             seconds = self._config.peer_timeout_ns * 1e-9
             text = f'{robot} not heard for {seconds:g} s'
-            if robot in self._members.deaf:
+            if robot in self._members.disk_waiters():
+                text = f'{robot} is paused: a write to its disk hangs'
+            elif robot in self._members.deaf:
                 text = f'{robot} sends but receives nothing: check its address and its firewall'
             outputs.append(Notice(text, warning=True))
         if status.leader and status.leader != self._leader:

@@ -22,6 +22,7 @@ from swarm_consensus.core.loop.values.events import (
 )
 from swarm_consensus.core.members.admission import Admission
 from swarm_consensus.core.members.handover import HandoverWatch
+from swarm_consensus.core.members.pauses import disk_wait_findings
 from swarm_consensus.core.members.protocol.swim import MemberView
 from swarm_consensus.core.members.runtime.membership_service import MembershipService
 from swarm_consensus.core.radio.pacing.allowances import Allowances
@@ -182,7 +183,12 @@ class Reporter:
     def _feature_fields(self, status: RaftStatus, now_ns: int, *, handover: bool) -> dict[str, Any]:
         """Return the features' fields of `RobotStatus`, with all findings."""
         fields = dict(self._features.idle_status)
-        findings = list(self._links.findings(now_ns))
+        members = self._core.members
+        findings = [
+            *members.pauses.findings(now_ns),
+            *disk_wait_findings(members.disk_waiters()),
+            *self._links.findings(now_ns),
+        ]
         for feature in self._features.all:
             fields.update(feature.status())
             findings += fields.pop('findings', ())

@@ -26,6 +26,7 @@ from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.loop.builder import build_robot
 from swarm_consensus.core.loop.core_builder import BootOptions
 from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.notices import pause_notice
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import (
     FrameArrived,
@@ -67,6 +68,8 @@ class RobotRuntime:
 
         # 1. Advance the timers.
         now_ns = parts.clock.now_ns()
+        if pause_ns := core.members.begin_step(now_ns):
+            outputs.append(pause_notice('this robot', pause_ns))
         parts.allowances.begin_step(now_ns, core.raft.leader)
         core.sender.begin_step(now_ns)
         earlier_notice = core.sender.commit_notice
@@ -237,8 +240,10 @@ class RobotRuntime:
 
     def send_keepalive(self) -> None:
         """Send heartbeats during a slow write; another thread calls it while `disk` is writing."""
+        now_ns = self._parts.clock.now_ns()
+        self._core.members.pauses.on_keepalive(now_ns)
         if not self._stopped and not self._core.members.name_claim.probing:
-            self._parts.announcer.send_keepalive(self._parts.clock.now_ns())
+            self._parts.announcer.send_keepalive(now_ns)
 
     # -- shutdown ----------------------------------------------------------------------------------
 

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.members.peer_tracker import PeerTracker
@@ -60,14 +60,18 @@ def crowded_heartbeat_ns(config: ConsensusSettings) -> int:
 @value
 class Reachability:
     """
-    Sent with the heartbeat while either flag is set, and once afterwards.
+    Sent with the heartbeat while any field is set, and once afterwards.
 
     :param searching: whether the sender requests the receivers' heartbeats and gossip.
     :param isolated: whether the sender receives no frames.
+    :param waits_for_disk: whether that is because a disk write hangs.
+    :param paused_ms: the length of a pause of the sender since its last heartbeat, or 0.
     """
 
     searching: bool
     isolated: bool
+    waits_for_disk: bool = False
+    paused_ms: int = 0
 
 
 class Overlay:
@@ -105,6 +109,7 @@ class Overlay:
     def receive(self, sender: str, message: Reachability, now_ns: int) -> None:
         """Process a peer's reachability report."""
         self._peers.note_isolation(sender, message.isolated, now_ns)
+        self._peers.note_disk_wait(sender, message.waits_for_disk, now_ns)
         if not message.searching:
             self._searchers.pop(sender, None)
         elif sender in self._searchers or len(self._searchers) < SEARCHERS_MAX:
@@ -158,14 +163,17 @@ class Overlay:
         searching = self.large and now_ns < self._search_until_ns
         isolated = peers.is_isolated(now_ns)
         reported = self._reported
-        self._reported = searching or isolated
+        paused_ms = peers.pauses.take_untold_ns() // MILLISECOND
+        self._reported = searching or isolated or bool(paused_ms)
         to_all = (isolated or self._beats % every == 0) and not self.is_throttled(now_ns)
         if to_all:
             # An isolated robot also broadcasts Reachability and its gossip: about three frames.
             for _ in range(3 if isolated else 1):
                 self.charge_gossip((), 0, now_ns)
         to_all |= self.large and not self.audience
-        return to_all, Reachability(searching, isolated) if reported or self._reported else None
+        if not (reported or self._reported):
+            return to_all, None
+        return to_all, Reachability(searching, isolated, peers.waits_for_disk(now_ns), paused_ms)
 
     def _has_silent_neighbour(self, robot: str, now_ns: int) -> bool:
         """Return whether a neighbour is silent although a dead one would be suspected by now."""

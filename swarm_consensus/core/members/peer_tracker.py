@@ -12,6 +12,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.members.name_claim import NameClaim
+from swarm_consensus.core.members.pauses import OwnPauses
 
 
 @dataclass(slots=True)
@@ -20,6 +21,8 @@ class _Heard:
     incarnation: int
     # The boot in which the robot itself has announced that it leaves.
     left_incarnation: int | None = None
+    # When the robot has last reported that a disk write hangs, unless it has taken that back.
+    disk_wait_ns: int | None = None
 
 
 class PeerTracker:
@@ -32,6 +35,7 @@ class PeerTracker:
     :ivar left: robots that have left.
     :ivar deaf: robots that send but receive nothing; they do not count as alive.
     :ivar excluded: robots whose key was revoked; likewise.
+    :ivar pauses: the times in which this robot did not run.
     """
 
     def __init__(
@@ -60,6 +64,7 @@ class PeerTracker:
         self._isolation: dict[str, tuple[int, int]] = {}
         self._presumed_until_ns: dict[str, int] = {}
         self._contact_ns = now_ns
+        self.pauses = OwnPauses(config.peer_timeout_ns, now_ns)
         self._configured = frozenset(config.robots)
         self.name_claim = NameClaim(
             config,
@@ -80,6 +85,30 @@ class PeerTracker:
     def is_isolated(self, now_ns: int) -> bool:
         """Return whether no frame from the swarm arrived within the peer timeout."""
         return now_ns - self._contact_ns > self._config.peer_timeout_ns
+
+    def begin_step(self, now_ns: int) -> int:
+        """Return the length of a pause that has just ended, or 0; it is no silence of the swarm."""
+        pause_ns = self.pauses.on_step(now_ns)
+        self._contact_ns += pause_ns
+        return pause_ns
+
+    def waits_for_disk(self, now_ns: int) -> bool:
+        """Return whether this robot has become isolated while its step waits for a write."""
+        return self.is_isolated(now_ns) and not self.is_isolated(self.pauses.step_ns)
+
+    def note_disk_wait(self, robot: str, waits: bool, now_ns: int) -> None:
+        """Record whether a peer reports that a disk write hangs."""
+        if robot in self._heard:
+            self._heard[robot].disk_wait_ns = now_ns if waits else None
+
+    def disk_waiters(self) -> list[str]:
+        """Return the peers that reported a hanging disk write when they were last heard."""
+        timeout_ns = self._config.peer_timeout_ns
+        return [
+            robot
+            for robot, heard in self._heard.items()
+            if heard.disk_wait_ns is not None and heard.at_ns - heard.disk_wait_ns <= timeout_ns
+        ]
 
     def note_isolation(self, robot: str, isolated: bool, now_ns: int) -> None:
         """Record whether a peer reports that it receives nothing."""

@@ -21,6 +21,7 @@ from swarm_consensus.core.health.finding_kinds import (
     OTHER_GENERATION,
     RECOVERY_UNCONFIRMED,
     RELEASE_DIFFERS,
+    ROBOT_PAUSED,
     SETTINGS_DIFFER,
 )
 from swarm_consensus.operations.doctor.examination import Examination
@@ -45,6 +46,7 @@ _SYMPTOMS_ON_ROBOT = {
 }
 # Codes that explain an absent robot if there is no network fault, in order of preference.
 _CAUSES_OF_ABSENCE = (
+    ROBOT_PAUSED.code,
     RELEASE_DIFFERS.code,
     KEY_REFUSED.code,
     CERTIFICATE_DATE.code,
@@ -192,7 +194,10 @@ def _unexplained(
     severity = Severity.WARNING if anyone else Severity.ERROR
     stopped, running, unknown = _split_absent([x for x in absent if x not in explained], view)
     if stopped:
-        fix = 'see its log; with use_sim_time, a robot makes no progress unless /clock is published'
+        fix = (
+            'it may be off, paused or cut off, so see its log; with use_sim_time, a robot makes no '
+            'progress unless /clock is published'
+        )
         yield ROBOT_ABSENT.finding('has stopped reporting', fix, severity, stopped)
     if running:
         text = 'not heard here, although other robots hear it; the cause is unknown'

@@ -44,7 +44,15 @@ def firewall_on_zenoh_link(output: DoctorOutput) -> None:
     _firewall_on_robot(output, 'UDP 6892, UDP 7192, UDP 32768-60999')
 
 
-@verdict('closed', 'domain')
+@verdict()
+def closed_firewall_on_laptop(output: DoctorOutput) -> None:
+    # No announcement arrives either, so the robots might be paused.
+    found = only(output, 'ports-silent')
+    assert (found.robots, found.severity) == (BOTH, Severity.ERROR)
+    assert 'frozen' in found.fix and 'UDP 17900-18149' in found.fix
+
+
+@verdict()
 def firewall_on_laptop(output: DoctorOutput) -> None:
     found = only(output, 'firewall')
     assert found.robots == BOTH

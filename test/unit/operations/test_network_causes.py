@@ -49,11 +49,13 @@ def trials(small, large):
     [
         ({}, 'host-unreachable'),
         ({'problem': 'has no route'}, 'host-unreachable'),
-        ({'tcp': False}, 'firewall'),
+        # A paused process is silent too, but it announces nothing.
+        ({'tcp': False}, 'ports-silent'),
         # The rate limit of ICMP leaves later ports silent.
         ({'refused': {7400}}, 'nothing-listens'),
-        ({'refused': {7410}}, 'firewall'),
-        ({'refused': {19900}}, 'firewall'),
+        ({'refused': {7410}}, 'ports-silent'),
+        ({'refused': {19900}}, 'ports-silent'),
+        ({'refused': {19900}, 'announced': {OURS}}, 'firewall'),
         ({'refused': set(PROBED), 'announced': {OURS}}, 'firewall'),
         ({'prohibited': {7400}}, 'firewall'),
         # A firewall that rejects only other ports is not the cause.

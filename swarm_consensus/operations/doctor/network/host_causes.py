@@ -31,6 +31,7 @@ from swarm_consensus.operations.finding_kinds import (
     OTHER_DOMAIN,
     OTHER_LINK,
     PACKET_LOSS,
+    PORTS_SILENT,
 )
 
 # The swarm works at such a loss, but slowly; a few percent are usual on Wi-Fi.
@@ -132,6 +133,8 @@ def _blocked(host: HostEvidence, network: NetworkSettings) -> Finding | None:
     listens = announces and (channel.protocol == 'DDS' or not host.refused)
     if not host.prohibited.isdisjoint(channel.probed_ports):
         text = f'cannot be reached on {channel.ports}: a firewall rejects the probes'
+    elif host.swallows(channel) and not announces:
+        return _ports_silent(network)
     elif host.swallows(channel) or (listens and host.reacts):
         text = f'is up, but a firewall there, here or in between blocks {channel.ports}'
     elif listens:
@@ -180,15 +183,23 @@ def _silent(host: HostEvidence, network: NetworkSettings) -> Finding:
             f'swarm.yaml, and look for a firewall that rejects {channel.ports}',
         )
     if host.reacts:
-        text = f'is up, but neither answers nor refuses probes to {channel.ports}'
-        return FIREWALL.finding(text, open_ports(network))
+        return _ports_silent(network)
     return _unreachable(host, open_ports(network))
+
+
+def _ports_silent(network: NetworkSettings) -> Finding:
+    # The sockets of a paused process take the probes, and it announces nothing.
+    return PORTS_SILENT.finding(
+        f'is up, but neither answers nor refuses probes to {channel_of(network).ports}; the probes '
+        'cannot tell a paused process from a firewall',
+        f'check that the robot is not stopped or frozen there; if it runs, {open_ports(network)}',
+    )
 
 
 def _unreachable(host: HostEvidence, firewall_fix: str) -> Finding:
     text, fix = 'is off or not on this network', 'check its power, its connection and its address'
     if not host.unreachable:
-        text = 'does not answer: it is off or out of reach, or a firewall drops everything'
+        text = 'does not answer: it is off, frozen or out of reach, or a firewall drops everything'
         fix += f'; if it is up, {firewall_fix}'
     return HOST_UNREACHABLE.finding(text, fix)
 

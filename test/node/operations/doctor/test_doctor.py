@@ -24,7 +24,8 @@ from sensor_msgs.msg import CompressedImage, Image
 from swarm_testing import doctor_swarm_verdicts as verdicts
 from swarm_testing.commands import swarm
 from swarm_testing.dashboard import Served, collections
-from swarm_testing.doctor_fleet import SUBJECTS, Fleet, meanwhile
+from swarm_testing.doctor import DoctorOutput
+from swarm_testing.doctor_fleet import SUBJECTS, Fleet, meanwhile, until
 from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
@@ -191,6 +192,39 @@ def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
         fleet.put()
     fleet.nodes['robot_1/consensus_node'].wait_for_output('disk writes take up to')
     fleet.expect(verdicts.slow_disk, 'reported_by_robot')
+
+
+@pytest.mark.soak
+def test_doctor_names_a_write_that_hangs_and_a_process_that_was_stopped(fleet: Fleet) -> None:
+    def names_pause(robot: str, cause: str) -> None:
+        def shows(output: DoctorOutput) -> bool:
+            found = [each for each in output.findings if each.code == 'robot-paused']
+            return any(each.robots == (robot,) and cause in each.text for each in found)
+
+        assert 'robot-absent' not in until(shows, fleet.file).codes
+
+    flag = fleet.directory / 'hang'
+    hang = f'[time.sleep(0.05) for _ in iter(lambda: os.path.exists({str(flag)!r}), False)]'
+    fleet.write(3)
+    fleet.start(1, 2)
+    fleet.wait()
+    fleet.start(3, patch=WRITES.format(hang))
+    fleet.wait()
+    first, second, third = (fleet.nodes[f'robot_{n}/consensus_node'] for n in (1, 2, 3))
+    flag.touch()
+    fleet.put()
+    first.wait_for_output('robot_3 is paused: a write to its disk hangs')
+    names_pause('robot_3', 'disk hangs')
+    flag.unlink()
+    third.wait_for_output('a disk write took')
+
+    second.suspend()
+    time.sleep(6.0)
+    second.resume()
+    second.wait_for_output('this robot was paused for')
+    first.wait_for_output('robot_2 was paused for')
+    names_pause('robot_2', 'was paused')
+    assert 'firewall' not in first.output + second.output + third.output
 
 
 @pytest.mark.soak

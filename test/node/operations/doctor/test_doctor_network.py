@@ -181,7 +181,8 @@ def test_doctor_reports_a_firewall_on_the_laptop(field, variant):
     opened = ['udp dport 17900-18149 accept'] if variant == 'domain' else []
     field.filter(LAPTOP, 'input', 'ct state established,related accept', *opened, 'drop')
     field.start(FIRST, SECOND)
-    field.expect(verdicts.firewall_on_laptop, variant, heard=())
+    verdict = verdicts.firewall_on_laptop if opened else verdicts.closed_firewall_on_laptop
+    field.expect(verdict, heard=())
 
 
 @pytest.mark.soak

@@ -110,7 +110,7 @@ def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None
     fleet.start(2, 3)
     fleet.wait()
     node(fleet, 1).resume()
-    expect(fleet, verdicts.older_copy_of_disk)
+    fleet.expect(verdicts.older_copy_of_disk, words=['--ignore=robot-paused'])
 
 
 # -- members and keys ------------------------------------------------------------------------------
