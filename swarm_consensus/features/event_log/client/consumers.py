@@ -5,6 +5,9 @@ A consumer's position is a key in the committed key-value store. Each write requ
 the previous one, which fences a consumer that has been replaced. Programs that use the same name
 divide the robots among themselves: each registers with an ephemeral key, and all derive the
 assignment from these keys.
+
+Leases cost log entries, so a program holds them only while there are records to process. An idle
+program just waits for a record beyond the stored positions, and needs no successor if it dies.
 """
 
 from __future__ import annotations
@@ -17,7 +20,14 @@ from typing import Any, Protocol, Self
 import uuid
 
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.client.loops import Job, Loop, wait_for_all
+from swarm_consensus.core.client.loops import (
+    Deadline,
+    Interruption,
+    Job,
+    Loop,
+    wait_for_all,
+    wait_for_first,
+)
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.client_errors import LockLostError, RobotNotFoundError
 from swarm_consensus.features.event_log.client.values import LogPage, LogRecord, RecordsGoneError
@@ -41,7 +51,7 @@ def is_away(page: LogPage) -> bool:
 class ConsumerKeys(Protocol):
     """The key-value store methods that a consumer needs."""
 
-    def get(self, key: str) -> Awaitable[KeyRange]: ...
+    def get(self, key: str, *, linearizable: bool = True) -> Awaitable[KeyRange]: ...
     def range(self, prefix: str = '', *, linearizable: bool = True) -> Awaitable[KeyRange]: ...
     def put(
         self, key: str, value: str, *, expected_version: int, request_id: str
@@ -113,6 +123,11 @@ class ConsumerPosition:
         self._saved: int | None = None
         self.next: int | None = None
 
+    @property
+    def is_saved(self) -> bool:
+        """Whether `save` has nothing to commit."""
+        return self.next == self._saved
+
     async def take(self) -> None:
         """Load the stored position and fence the previous writer."""
         found = await self._keys.get(self._key)
@@ -120,11 +135,9 @@ class ConsumerPosition:
             await self._loop.sleep(PAUSE_S)
             found = await self._keys.get(self._key)
         item = found.raise_for_status().item
-        text = ''
-        if item is not None:
-            self._version, text = item.version, item.value.decode()
-        self._saved = self.next = int(text) if text else None
-        await self._put(text)
+        self._version = 0 if item is None else item.version
+        self._saved = self.next = _position_in(found)
+        await self._put('' if self.next is None else str(self.next))
 
     async def save(self) -> None:
         """
@@ -132,7 +145,7 @@ class ConsumerPosition:
 
         :raises LockLostError: another program has taken over.
         """
-        if self.next != self._saved:
+        if not self.is_saved:
             place = self.next
             try:
                 await self._put(str(place))
@@ -188,6 +201,17 @@ class Consumer(AsyncIterator[LogRecord]):
         self._lock = partial(keys.lock, ttl=ttl, hang_timeout=hang_timeout)
         self._own = f'{self._prefix}@members/{uuid.uuid4().hex}'
         self._member = self._lock(self._own)
+        self._ttl = ttl
+        # The program stays a member while it holds a robot, or has lately seen unprocessed records.
+        self._held: set[str] = set()
+        self._active = Deadline(ttl)
+        self._woken: Any = None
+        # Futures that are set when the assignment changes, by robot.
+        self._reassigned: dict[str, Any] = {}
+        # By robot: a stored position, and the offset up to which no records follow it.
+        self._passed: dict[str, tuple[int | None, int]] = {}
+        self._interruption: Interruption | None = None
+        self._lost: LockLostError | None = None
         self._jobs: list[Job[None]] = []
         self._assigned: frozenset[str] = frozenset()
         self._places: dict[str, ConsumerPosition] = {}
@@ -198,8 +222,9 @@ class Consumer(AsyncIterator[LogRecord]):
         self.robot = ''
 
     async def __aenter__(self) -> Self:
-        await self._member.__aenter__()
-        self._jobs = [self._loop.spawn(self._share())]
+        self._interruption = self._loop.interruption()
+        self._active.reset(self._ttl)
+        self._jobs = [self._loop.spawn(self._take_part())]
         self._jobs += [self._loop.spawn(self._serve(robot)) for robot in self._robots]
         return self
 
@@ -211,9 +236,13 @@ class Consumer(AsyncIterator[LogRecord]):
     ) -> None:
         for job in self._jobs:
             job.cancel()
+        interruption, self._interruption = self._interruption, None
+        assert interruption is not None
+        cancelled = interruption.end(error)
         if kind is not GeneratorExit:
             await wait_for_all(self._loop, *self._jobs)
-        await self._member.__aexit__(kind, error, trace)
+        if self._lost is not None and (error is None or cancelled):
+            raise self._lost from error
 
     async def __anext__(self) -> LogRecord:
         """
@@ -223,10 +252,15 @@ class Consumer(AsyncIterator[LogRecord]):
         """
         taken, self._taken = self._taken, None
         _resolve(taken)
-        while not self._ready:
-            self._waiting = self._loop.future()
-            await self._waiting
-        robot, found, self._taken = self._ready.popleft()
+        while True:
+            while not self._ready:
+                self._waiting = self._loop.future()
+                await self._waiting
+            robot, found, taken = self._ready.popleft()
+            if isinstance(found, Exception) or self._keeps(robot):
+                break
+            _resolve(taken)
+        self._taken = taken
         if isinstance(found, Exception):
             raise found
         self.robot = robot
@@ -252,42 +286,105 @@ class Consumer(AsyncIterator[LogRecord]):
 
     # -- background jobs ---------------------------------------------------------------------------
 
-    async def _share(self) -> None:
-        """Periodically update the set of robots assigned to this program."""
+    async def _take_part(self) -> None:
+        """Be a member whenever there is work; the loss of the lease cancels the user's block."""
         while True:
             try:
-                found = await self._keys.range(f'{self._prefix}@members/', linearizable=False)
-            except RobotNotFoundError:
-                # The assignment stays valid as long as the locks are held.
-                continue
-            members = [item.key for item in found.items] if found else []
-            if self._own in members:
-                mine = self._robots[members.index(self._own) :: len(members)]
-                self._assigned = frozenset(mine)
-            await self._loop.sleep(LOOK_S)
+                async with self._member:
+                    await self._share()
+            except LockLostError as error:
+                self._lost = error
+                if self._interruption is not None:
+                    self._interruption.interrupt()
+                await self._hand_out('', error)
+            except Exception as error:  # noqa: BLE001 -- told to whoever takes the records
+                await self._hand_out('', error)
+            self._member = self._lock(self._own)
+            while not self._active.remaining_s:
+                self._woken = self._loop.future()
+                await self._woken
+
+    async def _share(self) -> None:
+        """Periodically update the set of robots assigned to this program, until it is idle."""
+        try:
+            while self._held or self._active.remaining_s:
+                try:
+                    found = await self._keys.range(f'{self._prefix}@members/', linearizable=False)
+                except RobotNotFoundError:
+                    # The assignment stays valid as long as the locks are held.
+                    continue
+                members = [item.key for item in found.items] if found else []
+                if self._own in members:
+                    mine = self._robots[members.index(self._own) :: len(members)]
+                    self._assigned = frozenset(mine)
+                    for robot in mine:
+                        _resolve(self._reassigned.pop(robot, None))
+                await self._loop.sleep(LOOK_S)
+        finally:
+            self._assigned = frozenset()
 
     async def _serve(self, robot: str) -> None:
-        """Deliver a robot's records while it is assigned to this program."""
+        """Deliver a robot's records while it has some and is assigned to this program."""
+        sources = Sources(self._log, self._stream, robot, ['', *self._robots])
         while True:
-            if robot not in self._assigned:
-                await self._loop.sleep(LOOK_S)
-                continue
             try:
-                async with self._lock(f'{self._prefix}{robot}/holder'):
-                    await self._read(robot)
+                await self._wait_for_records(robot, sources)
+                if await self._join(robot):
+                    self._held.add(robot)
+                    try:
+                        async with self._lock(f'{self._prefix}{robot}/holder'):
+                            await self._read(robot, sources)
+                    finally:
+                        self._held.remove(robot)
             except (LockLostError, RobotNotFoundError):
                 # Another program has taken over, or the robot is off; the other robots continue.
                 await self._loop.sleep(PAUSE_S)
             except Exception as error:  # noqa: BLE001 -- told to whoever takes the records
                 await self._hand_out(robot, error)
 
-    async def _read(self, robot: str) -> None:
-        sources = Sources(self._log, self._stream, robot, ['', *self._robots])
+    async def _wait_for_records(self, robot: str, sources: Sources) -> None:
+        """Wait until a stream goes on after the stored position; this writes nothing."""
+        while True:
+            found = await self._keys.get(self._prefix + robot, linearizable=False)
+            if found.status not in (Status.UNKNOWN, Status.NO_QUORUM):
+                offset = self._resume_at(robot, _position_in(found))
+                page = await sources.read(offset, count_max=1, wait=WAIT_S)
+                if page.status is not Status.UNKNOWN:
+                    if page.raise_for_status().records or page.missing:
+                        return
+                    continue
+            await self._loop.sleep(PAUSE_S)
+
+    async def _join(self, robot: str) -> bool:
+        """Become or stay a member; return whether a robot is assigned in good time."""
+        self._active.reset(self._ttl)
+        _resolve(self._woken)
+        if robot not in self._assigned:
+            assigned = self._reassigned[robot] = self._loop.future()
+            timer = self._loop.spawn(Deadline(self._ttl / 2).wait(self._loop))
+            try:
+                await wait_for_first(self._loop, [assigned, timer])
+            finally:
+                timer.cancel()
+        return robot in self._assigned
+
+    def _resume_at(self, robot: str, position: int | None) -> int | None:
+        """Return where to read from, without the missing records that were reported already."""
+        passed = self._passed.get(robot)
+        return passed[1] if passed is not None and passed[0] == position else position
+
+    def _keeps(self, robot: str) -> bool:
+        """Return whether to go on with a robot; a handover before `done` would repeat records."""
+        return robot in self._assigned or not self._places[robot].is_saved
+
+    async def _read(self, robot: str, sources: Sources) -> None:
+        """Deliver records until the robot is reassigned, or has had none for the `ttl`."""
         place = ConsumerPosition(self._keys, self._loop, self._prefix + robot)
         await place.take()
         self._places[robot] = place
-        offset = place.next
-        while robot in self._assigned:
+        offset = self._resume_at(robot, place.next)
+        busy = Deadline(self._ttl)
+        while self._keeps(robot) and (busy.remaining_s or not place.is_saved):
             page = await sources.read(offset, wait=WAIT_S)
             if page.status is Status.UNKNOWN:
                 await self._loop.sleep(PAUSE_S)
@@ -297,9 +394,11 @@ class Consumer(AsyncIterator[LogRecord]):
                     await self._hand_out(robot, RecordsGoneError(self._stream, gone))
             for record in page.records:
                 await self._hand_out(robot, record)
-                if robot not in self._assigned:
+                if place.next != record.offset + 1:
                     return
+                busy.reset(self._ttl)
             offset = page.next
+            self._passed[robot] = place.next, offset
 
     async def _hand_out(self, robot: str, found: LogRecord | Exception) -> None:
         """Queue a record or error, and wait until it has been processed."""
@@ -313,6 +412,11 @@ class Consumer(AsyncIterator[LogRecord]):
         finally:
             if entry in self._ready:
                 self._ready.remove(entry)
+
+
+def _position_in(found: KeyRange) -> int | None:
+    item = found.raise_for_status().item
+    return int(item.value) if item is not None and item.value else None
 
 
 def _resolve(future: Any) -> None:

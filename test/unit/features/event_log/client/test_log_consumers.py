@@ -32,7 +32,9 @@ class Logs:
     def of(self, robot: str) -> Logs:
         return Logs(robot, self._start)
 
-    async def read(self, stream: str, *, offset: int | None = None, wait: float = 0.0) -> LogPage:
+    async def read(
+        self, stream: str, *, offset: int | None = None, count_max: int = 1000, wait: float = 0.0
+    ) -> LogPage:
         first = self._start if offset is None else offset
         if first >= COUNT:
             await asyncio.sleep(0.01)
@@ -177,7 +179,12 @@ def test_consumer_reads_copy_when_source_robot_is_offline() -> None:
             return Survivors(robot)
 
         async def read(
-            self, stream: str, *, offset: int | None = None, wait: float = 0.0
+            self,
+            stream: str,
+            *,
+            offset: int | None = None,
+            count_max: int = 1000,
+            wait: float = 0.0,
         ) -> LogPage:
             if self._robot == 'robot_2':
                 raise RobotNotFoundError('robot_2')
@@ -196,5 +203,70 @@ def test_consumer_reads_copy_when_source_robot_is_offline() -> None:
         async with source:
             found = [(await anext(source)).data.decode() for _ in range(10)]
             assert found == [f'robot_1/{number}' for number in range(10)]
+
+    run(play())
+
+
+async def until_no_lease(keys: LocalKeys) -> None:
+    while len(keys.store.leases):
+        await asyncio.sleep(0.01)
+
+
+def test_idle_consumers_write_nothing_and_a_survivor_takes_the_next_record(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    keys, done = LocalKeys(), asyncio.Queue[str]()
+
+    async def work(calls: LocalKeys) -> None:
+        async with Consumer(Logs(), calls, AsyncioLoop(), 'orders', 'b', ROBOTS[:2], 1.0) as source:
+            async for record in source:
+                await source.done()
+                done.put_nowait(record.data.decode())
+
+    async def play() -> None:
+        programs = [asyncio.create_task(work(keys)) for _ in range(2)]
+        assert len({await done.get() for _ in range(2 * COUNT)}) == 2 * COUNT
+        await until_no_lease(keys)
+        index = keys.index
+        await asyncio.sleep(0.3)
+        programs[0].cancel()
+        await asyncio.wait(programs[:1])
+        assert keys.index == index
+        monkeypatch.setitem(globals(), 'COUNT', 21)
+        assert {await done.get(), await done.get()} == {'robot_1/20', 'robot_2/20'}
+        programs[1].cancel()
+        await asyncio.wait(programs)
+
+    run(play())
+
+
+def test_robot_is_kept_until_its_records_are_done() -> None:
+    keys = LocalKeys()
+
+    def program() -> Consumer:
+        return Consumer(Logs(), keys, AsyncioLoop(), 'orders', 'billing', ROBOTS[:2], 600.0)
+
+    async def play() -> None:
+        async with program() as first:
+            await take(first, 2 * COUNT)
+            async with program() as second:
+                waiting = [asyncio.ensure_future(anext(each)) for each in (first, second)]
+                assert not (await asyncio.wait(waiting, timeout=0.3))[0]
+                await first.done()
+                for each in waiting:
+                    each.cancel()
+
+    run(play())
+
+
+def test_loss_of_the_lease_cancels_the_block_of_a_consumer() -> None:
+    keys = LocalKeys()
+
+    async def play() -> None:
+        with pytest.raises(LockLostError):
+            async with consumer(keys) as source:
+                await anext(source)
+                keys.cut_off = True
+                await asyncio.Event().wait()
 
     run(play())
