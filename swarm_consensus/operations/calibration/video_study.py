@@ -103,11 +103,14 @@ class VideoRun:
 def _cameras(swarm: Swarm, subject: str) -> Iterator[tuple[str, str]]:
     """Yield the robot and the name of each camera on a subject; see `CameraScores`."""
     for robot in swarm.robots:
-        for node in (*robot.inference, *robot.detections):
-            for answered in grouped(node.parameters.get('detect', ())):
-                own_subject, _, name = answered.partition(CAMERA_MARK)
-                if own_subject == subject:
-                    yield robot.name, name
+        detectors = (*robot.inference, *robot.detections)
+        sources = [x for node in detectors for x in grouped(node.parameters.get('detect', ()))]
+        # `absent` needs the topics too, such as a bumper.
+        sources += [node.parameters.get('source', '') for node in robot.measurements]
+        for source in sources:
+            own_subject, _, name = source.partition(CAMERA_MARK)
+            if own_subject == subject:
+                yield robot.name, name
 
 
 def virtual_robots(swarm: Swarm) -> tuple[RobotSettings, ...]:
