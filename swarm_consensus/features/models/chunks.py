@@ -15,6 +15,7 @@ import time
 from typing import Protocol
 
 from swarm_consensus.core.base.blobs import CHUNK_BYTES, HASH_BYTES, chunk_hash
+from swarm_consensus.core.storage.budget import DiskBudget
 from swarm_consensus.core.storage.files import UNFINISHED, atomic_write
 
 # Younger chunks are never collected, because their model may not be known yet.
@@ -65,10 +66,12 @@ class FolderChunks:
     Chunks stored as files in a directory, which is created if missing.
 
     :param bytes_max: maximum total size of the chunks.
+    :param budget: asked before each write.
     :raises OSError: the directory cannot be created or read.
     """
 
-    def __init__(self, folder: Path, bytes_max: int) -> None:
+    def __init__(self, folder: Path, bytes_max: int, budget: DiskBudget) -> None:
+        self._budget = budget
         self._folder = folder
         self._bytes_max = bytes_max
         self._lock = threading.Lock()
@@ -104,7 +107,7 @@ class FolderChunks:
             data = b''
         if chunk == chunk_hash(data, leaf=True) or chunk == chunk_hash(data, leaf=False):
             return data
-        self._remove(chunk)
+        self.remove(chunk)
         return None
 
     def keep(self, chunk: bytes, data: bytes) -> bool:
@@ -114,6 +117,7 @@ class FolderChunks:
             if self._bytes + len(data) > self._bytes_max:
                 return False
             try:
+                self._budget.claim(len(data))
                 with atomic_write(self._path(chunk), durable=False) as file:
                     file.write(data)
             except OSError:
@@ -130,10 +134,16 @@ class FolderChunks:
             self._came = {chunk: came for chunk, came in self._came.items() if now - came < YOUNG_S}
             gone = [chunk for chunk in self._sizes if chunk not in used and chunk not in self._came]
         for chunk in gone:
-            self._remove(chunk)
+            self.remove(chunk)
         return len(gone)
 
-    def _remove(self, chunk: bytes) -> None:
+    def sizes(self) -> dict[bytes, int]:
+        """Return the size of each chunk."""
+        with self._lock:
+            return dict(self._sizes)
+
+    def remove(self, chunk: bytes) -> None:
+        """Remove a chunk, if it is stored."""
         with self._file_locks[chunk[0]]:
             with self._lock:
                 self._bytes -= self._sizes.pop(chunk, 0)

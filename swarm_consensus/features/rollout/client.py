@@ -41,6 +41,8 @@ if TYPE_CHECKING:
 POLL_S = 0.5
 # The robots report within about two seconds of the first listing.
 REPORTS_S = 10.0
+# A push stops waiting for the decision once its robot has not answered for this long.
+SILENT_S = 10.0
 _NOT_SEEN = 'its decision was not seen; list the models'
 _Request = ChangeModel.Request
 
@@ -284,11 +286,16 @@ class _Push:
     ) -> RolloutOutcome:
         """Wait for the end of a trial. A held one is UNKNOWN, with a warning."""
         deadline = Deadline(self._expected_deadline_s(file) + self.timeout_s)
+        silence = Deadline(SILENT_S)
         while deadline.remaining_s:
-            found = await calls._list(self.timeout_s)
+            found = await calls._list(min(self.timeout_s, SILENT_S))
             if not found.has_content:
+                if not silence.remaining_s:
+                    reason = f'the robot of the push is lost ({found.reason}), so {_NOT_SEEN}'
+                    return RolloutOutcome(Status.UNKNOWN, reason, revision)
                 await loop.sleep(POLL_S)
                 continue
+            silence.reset(SILENT_S)
             self.on_progress(PushProgress(1.0, found))
             if (outcome := self._outcome(found, revision)) is not None:
                 return outcome

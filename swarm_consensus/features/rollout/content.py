@@ -8,7 +8,6 @@ import os
 from pathlib import Path
 
 from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, CHUNK_BYTES, Blob, Keep, cut_leaves
-from swarm_consensus.core.storage.files import atomic_write
 
 # A sync of much more data would delay the syncs of the log on the same disk.
 SYNC_BYTES = 8 << 20
@@ -41,18 +40,37 @@ def cut_files(sizes: Mapping[Path, int], keep_leaf: Keep, keep_node: Keep) -> It
         yield cut_leaves(chain([first], others), keep_leaf, keep_node)
 
 
+def read_leaf(sizes: Mapping[Path, int], offset: int) -> bytes:
+    """Return the chunk at a position in the stream of the files; it is short if a file is."""
+    leaf = b''
+    for path, size in sizes.items():
+        if offset < size and len(leaf) < CHUNK_BYTES:
+            with path.open('rb') as file:
+                file.seek(offset)
+                leaf += file.read(min(size - offset, CHUNK_BYTES - len(leaf)))
+        offset = max(0, offset - size)
+    return leaf
+
+
 def write_files(sizes: Mapping[Path, int], leaves: Iterator[bytes]) -> None:
-    """Write a stream into files of these sizes, each atomically and durably."""
+    """
+    Write a stream into files of these sizes, in place, and sync them.
+
+    Each leaf can be read from the files by the time the next one is taken.
+    """
     pending = b''
     for path, size in sizes.items():
         path.parent.mkdir(parents=True, exist_ok=True)
-        with atomic_write(path) as file:
+        path.touch()
+        with path.open('r+b') as file:
             synced = 0
             while left := size - file.tell():
                 pending = pending or next(leaves)
                 file.write(pending[:left])
+                file.flush()
                 pending = pending[left:]
                 if file.tell() - synced >= SYNC_BYTES:
-                    file.flush()
                     os.fsync(file.fileno())
                     synced = file.tell()
+            file.truncate()
+            os.fsync(file.fileno())

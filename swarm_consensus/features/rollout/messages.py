@@ -18,6 +18,7 @@ from swarm_consensus.inference.pushed.offers import RunnerStatus
 UPLOAD_CHUNKS_MAX = 8
 # The client answers this refusal of a push with an upload.
 UPLOAD_INCOMPLETE = 'the upload is incomplete; push the file again'
+NO_HOLDER = 'no robot that is up has the file'
 # The default deadline for a model of up to 64 MiB.
 SINGLE_BLOB_DEADLINE_S = 1800.0
 # A larger model gets this long for its trial and its engine, plus the time of a slow transfer.
@@ -127,10 +128,15 @@ class ChosenFiles(FeatureOutput):
 
 @value
 class MissingFiles(FeatureInput):
-    """The next blob of each file that this robot lacks, and why it could not store one, if so."""
+    """
+    The next blob of each file that this robot lacks, and why it could not store one, if so.
+
+    :param no_room: the files that exceed the disk's budget and are not fetched, with the reason.
+    """
 
     blobs: tuple[Blob, ...]
     problem: str = ''
+    no_room: tuple[tuple[PushedFile, str], ...] = ()
 
 
 RolloutInput = ModelChangeRequest | ModelListRequest | RunnerUpdate | MissingFiles

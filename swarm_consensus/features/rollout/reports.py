@@ -20,6 +20,7 @@ from swarm_consensus.features.rollout.protocol.values import (
     VERDICT_CHARACTERS_MAX,
     ModelRow,
     ModelRunner,
+    PushedFile,
     PushFile,
     RunnersReport,
 )
@@ -55,19 +56,32 @@ class OwnRunners:
             self._heard_ns[status.node] = now_ns
 
     def report(
-        self, fetched: Callable[[ModelRow], int], disk_problem: str, now_ns: int
+        self,
+        fetched: Callable[[ModelRow], int],
+        problem: Callable[[PushedFile | None], str],
+        now_ns: int,
     ) -> RunnersReport:
-        """Return the report, given the share of a model's files that has arrived, in %."""
+        """
+        Return the report.
+
+        :param fetched: returns the share of a model's files that has arrived, in %.
+        :param problem: returns why this robot cannot get a file, or ''.
+        """
         rows = self._core.state.of(RolloutTable).models
         runners = []
         for node, model in self._models.items():
             row = rows.get(model, ModelRow(model))
             silent_ns = now_ns - self._heard_ns[node]
             runner = self._runner(self._statuses[node], fetched(row), silent_ns >= SILENT_NS)
-            obstacle = 'the node does not answer' if silent_ns >= DOWN_NS else disk_problem
+            down = 'the node does not answer' if silent_ns >= DOWN_NS else ''
             if runner.revision != row.current.revision:
+                obstacle = down or problem(row.current.file)
                 runner = replace(runner, problem=runner.problem or _text(obstacle))
-            if row.trial and (refusal := obstacle or self._refusal(row.trial, runner.subject)):
+            if row.trial and (
+                refusal := down
+                or problem(row.trial.file)
+                or self._refusal(row.trial, runner.subject)
+            ):
                 runner = replace(
                     runner, tried=row.candidate, accepted=False, verdict=_text(refusal)
                 )

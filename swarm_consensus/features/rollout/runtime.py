@@ -25,7 +25,7 @@ from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.finding_kinds import MODEL_BEHIND
 from swarm_consensus.features.rollout.protocol.messages import FileChunks
-from swarm_consensus.features.rollout.protocol.table import RolloutTable
+from swarm_consensus.features.rollout.protocol.table import RolloutTable, refusal_of
 from swarm_consensus.features.rollout.protocol.values import (
     VERDICT_CHARACTERS_MAX,
     EndTrial,
@@ -46,6 +46,8 @@ TRIAL_MIN_NS = 3 * SECOND
 FETCHED_STEP = 10
 BURST_S = 0.1
 DISK_RETRY_NS = 60 * SECOND
+# A chunk is unavailable once all live robots have lacked it for this long; each is asked again.
+DENIED_NS = 3 * SECOND
 # Delay before `model-behind` is reported for a node that still runs another file.
 BEHIND_NS = 30 * SECOND
 
@@ -91,6 +93,10 @@ class RolloutFeature(Feature):
         self._was_current = False
         # The blobs of the last `MissingFiles`.
         self._missing: tuple[Blob, ...] = ()
+        self._no_room: dict[PushedFile, str] = {}
+        # For each of those blobs, a chunk that all live robots lack, and since when.
+        self._denied: dict[Blob, tuple[bytes, int]] = {}
+        self._unavailable: set[Blob] = set()
         self._disk_problem = ''
         self._disk_retry_ns = 0
         self._is_proposing = False
@@ -106,6 +112,8 @@ class RolloutFeature(Feature):
     def handle(self, request: messages.RolloutInput, now_ns: int, outputs: list[Output]) -> None:
         """Handle a service request, the status of an inference node, or missing files."""
         if isinstance(request, messages.ModelChangeRequest):
+            # An upload may have brought a file that this robot was missing.
+            self._announced = None
             self._core.proposals.request(
                 ROLLOUT, request, now_ns, outputs, self._core.log_members.unavailable_reason
             )
@@ -146,6 +154,7 @@ class RolloutFeature(Feature):
         if now_ns < self._check_due_ns:
             return
         self._check_due_ns = now_ns + CHECK_NS
+        self._find_unavailable(now_ns, is_current=is_current)
         if is_current and not (
             self._is_proposing
             or self._core.log_members.unavailable_reason
@@ -176,6 +185,7 @@ class RolloutFeature(Feature):
 
     def _fetch(self, missing: messages.MissingFiles, now_ns: int) -> None:
         self._missing = missing.blobs
+        self._no_room = dict(missing.no_room)
         self._disk_problem = missing.problem
         self._disk_retry_ns = now_ns + DISK_RETRY_NS
         transfer = self._courier.transfer
@@ -194,11 +204,32 @@ class RolloutFeature(Feature):
             self._fetch(messages.MissingFiles((), 'the disk has no room for the file'), now_ns)
         elif any(isinstance(each, MalformedBlob) for each in ended):
             self._fetch(messages.MissingFiles((), 'the chunks of the file are invalid'), now_ns)
-        elif ended or (self._disk_problem and now_ns >= self._disk_retry_ns):
+        elif ended or ((self._disk_problem or self._no_room) and now_ns >= self._disk_retry_ns):
             self._disk_retry_ns = now_ns + DISK_RETRY_NS
             self._announced = None
 
+    def _find_unavailable(self, now_ns: int, *, is_current: bool) -> None:
+        """Note the blobs that no live robot has. A robot without a quorum cannot know that."""
+        before, self._denied = self._denied, {}
+        for blob in self._missing if is_current else ():
+            if chunk := self._courier.denied_chunk(blob, now_ns):
+                is_same = blob in before and before[blob][0] == chunk
+                self._denied[blob] = before[blob] if is_same else (chunk, now_ns)
+        self._unavailable = {
+            blob for blob, (_, since_ns) in self._denied.items() if now_ns - since_ns >= DENIED_NS
+        }
+
+    def _problem(self, file: PushedFile | None) -> str:
+        """Return why this robot cannot get a file, or ''."""
+        if file is None or self._disk_problem:
+            return self._disk_problem
+        if not self._unavailable.isdisjoint(file.blobs):
+            return messages.NO_HOLDER
+        return self._no_room.get(file, '')
+
     def _fetched(self, row: ModelRow) -> int:
+        if any(each in self._no_room for each in row.needed):
+            return 0
         files = [each for each in row.needed if self._is_fetching(each)]
         if not files:
             return 100
@@ -233,7 +264,7 @@ class RolloutFeature(Feature):
     # -- the log -----------------------------------------------------------------------------------
 
     def _report(self, now_ns: int) -> RunnersReport:
-        return self._runners.report(self._fetched, self._disk_problem, now_ns)
+        return self._runners.report(self._fetched, self._problem, now_ns)
 
     def _new_report(self, now_ns: int) -> RunnersReport | None:
         report = self._report(now_ns)
@@ -243,7 +274,7 @@ class RolloutFeature(Feature):
         return set(self._core.members.alive(now_ns)).intersection(self._core.log_members.robots)
 
     def _end_of_trial(self, now_ns: int) -> EndTrial | None:
-        """As the leader, return the end of a trial that all live robots have done, or is late."""
+        """As the leader, return the end of a trial that is done, hopeless or late."""
         rows = self._table.models.values()
         self._trial_ns = {x.candidate: self._trial_ns.get(x.candidate, now_ns) for x in rows}
         if self._core.raft.leader != self._core.config.robot:
@@ -254,6 +285,12 @@ class RolloutFeature(Feature):
                 continue
             awaited = self._table.awaited(row, self._alive(now_ns))
             runners = self._table.runners(self._core.log_members.robots)
+            tried = [x for x in runners if x.model == row.model and x.tried == row.candidate]
+            if any(x.fetched < 100 and not x.accepted for x in tried):
+                # A robot refuses the file unseen, so the others need not go on fetching it.
+                return EndTrial(
+                    row.model, row.candidate, refusal_of(tried)[:VERDICT_CHARACTERS_MAX]
+                )
             doubt = disagreement(runners, row.model, row.candidate) if row.trial.holds else ''
             if not (awaited or doubt):
                 return EndTrial(row.model, row.candidate)

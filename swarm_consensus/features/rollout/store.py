@@ -2,31 +2,45 @@
 The pushed files on a robot's disk, and its last known choice among them.
 
 Files and the choice are synced, so that a robot runs the right model after a power cut, also
-without a quorum. Chunks are not: they are made again from the files.
+without a quorum. A file is offered only once its hashes are verified, so it is written in place.
+The disk holds only what the choice names, and the upload in progress.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
 import hashlib
-from itertools import chain
+from itertools import chain, count
 from pathlib import Path
 import shutil
 import threading
 
 import msgspec
 
-from swarm_consensus.core.base.blobs import BadChunkError, Blob, chunks_of, leaves_of
-from swarm_consensus.core.storage.files import atomic_write
+from swarm_consensus.core.base.blobs import (
+    CHUNK_BYTES,
+    FANOUT,
+    BadChunkError,
+    Blob,
+    chunk_hash,
+    chunks_of,
+    leaves_of,
+)
+from swarm_consensus.core.storage.budget import DataKind, NoRoomError, RobotDisk
+from swarm_consensus.core.storage.files import UNFINISHED, atomic_write
 from swarm_consensus.core.storage.folder import sync_folder
 from swarm_consensus.features.models.chunks import FolderChunks
+from swarm_consensus.features.rollout.chunks import PlacedChunks, PushedChunks
 from swarm_consensus.features.rollout.content import cut_files, write_files
-from swarm_consensus.features.rollout.messages import ChosenFiles
+from swarm_consensus.features.rollout.messages import ChosenFiles, MissingFiles
 from swarm_consensus.features.rollout.protocol.values import PUSH_BYTES_MAX, ModelRow, PushedFile
 from swarm_consensus.inference.pushed.offers import FileOffer, ModelAssignment
 
-# Room for a model's current, previous and tried file, and for their nodes and an abandoned upload.
+# Room for a model's current, previous and tried file, and for their nodes and an upload.
 CHUNK_BYTES_PER_MODEL = 4 * PUSH_BYTES_MAX
+# An upload that pauses for this long is abandoned.
+UPLOAD_PAUSE_S = 120.0
 
 
 class FileStore:
@@ -34,18 +48,26 @@ class FileStore:
     The directory of the pushed files, for one thread. Its methods raise OSError or ValueError.
 
     :param models: the models that this robot runs.
+    :param disk: gives the files their budget.
     """
 
-    def __init__(self, directory: Path, models: Collection[str]) -> None:
+    def __init__(
+        self, directory: Path, models: Collection[str], disk: RobotDisk | None = None
+    ) -> None:
         self._directory = directory
         self._models = models
-        self.chunks = FolderChunks(
-            directory / 'chunks', CHUNK_BYTES_PER_MODEL * max(1, len(models))
-        )
+        self._disk = disk or RobotDisk()
+        self._budget = self._disk.budget(DataKind.PUSHED_MODELS, directory)
+        bytes_max = CHUNK_BYTES_PER_MODEL * max(1, len(models))
+        self.chunks = PushedChunks(FolderChunks(directory / 'chunks', bytes_max, self._budget))
         self.chosen = ChosenFiles(0, ())
-        # The directories whose content was verified or written since the boot.
+        # While the saved choice is unreadable, any file may be in force.
+        self._is_choice_lost = False
+        # The directories whose content was verified since the boot.
         self._complete: set[Path] = set()
-        self._has_garbage = False
+        # The uploaded chunks that no choice has named yet, and when the last one arrived.
+        self._uploaded: set[bytes] = set()
+        self._uploaded_s = 0.0
         self._is_closed = threading.Event()
 
     def close(self) -> None:
@@ -54,52 +76,94 @@ class FileStore:
 
     def load(self) -> None:
         """Read the choice of the last boot, if there is one; raise ValueError if it is damaged."""
+        self._is_choice_lost = True
         try:
-            self.chosen = msgspec.json.decode(
-                (self._directory / 'chosen.json').read_bytes(), type=ChosenFiles
-            )
-        except FileNotFoundError:
-            return
+            with suppress(FileNotFoundError):
+                saved = (self._directory / 'chosen.json').read_bytes()
+                self.chosen = msgspec.json.decode(saved, type=ChosenFiles)
         except msgspec.DecodeError as error:
             raise ValueError(f'{self._directory}/chosen.json is damaged: {error}') from None
+        self._is_choice_lost = False
 
     def choose(self, chosen: ChosenFiles) -> None:
         """Save a newer choice."""
         if chosen.index < self.chosen.index or set(chosen.rows) == set(self.chosen.rows):
             return
         self.chosen = chosen
+        self._is_choice_lost = False
         with atomic_write(self._directory / 'chosen.json') as file:
             file.write(msgspec.json.encode(chosen))
         sync_folder(self._directory.parent)
-        self._has_garbage = True
 
     def collect(self) -> None:
-        """Delete the files that a new choice no longer names, which can take many seconds."""
-        if not self._has_garbage:
+        """Delete what neither the choice nor an upload needs, which can take many seconds."""
+        if self._is_choice_lost:
             return
-        self._has_garbage = False
-        files = self._named_files()
-        self._collect_chunks(files)
-        for unused in set(self._directory.glob('file_*')) - set(map(self._directory_of, files)):
-            self._complete.discard(unused)
-            shutil.rmtree(unused)
+        files = {self._directory_of(file): file for file in self._named_files()}
+        for directory in self._directory.glob('file_*'):
+            if directory in files:
+                self._open(files[directory])
+                continue
+            self._complete.discard(directory)
+            self.chunks.placed.pop(directory, None)
+            shutil.rmtree(directory)
+        if self._uploaded:
+            self._uploaded.difference_update(set(self._chunks_of(self._named_files())))
+        if self._disk.now_s() - self._uploaded_s >= UPLOAD_PAUSE_S:
+            self._uploaded.clear()
+        self.chunks.collect(self._used_chunks())
+
+    # -- uploads -----------------------------------------------------------------------------------
 
     def prepare_upload(self, file: PushedFile) -> bool:
-        """Return whether a file needs an upload; if so, delete the chunks of abandoned ones."""
+        """Return whether a file needs an upload; raise NoRoomError if that would not fit."""
         if self._first_missing(file) is None:
+            # The file is about to be pushed, so its chunks must last until the choice names it.
+            self._uploaded_s = self._disk.now_s()
+            self._uploaded.update(self._chunks_of([file]))
             return False
-        self._collect_chunks([file, *self._named_files()])
+        if self._uploaded and self._lack_of_room(self._lacking_bytes(file)):
+            # An interrupted upload must not block the next one.
+            self._uploaded.clear()
+        if problem := self._lack_of_room(self._lacking_bytes(file)):
+            raise NoRoomError(problem)
         return True
 
-    def missing(self) -> tuple[Blob, ...]:
+    def keep_uploaded(self, data: bytes, *, is_leaf: bool) -> None:
+        """Store a chunk of an upload; for any thread."""
+        chunk = chunk_hash(data, leaf=is_leaf)
+        self._uploaded_s = self._disk.now_s()
+        self._uploaded.add(chunk)
+        if not self.chunks.keep(chunk, data):
+            raise NoRoomError(self._budget.refusal or 'the disk has no room for the file')
+
+    def discard_upload(self, file: PushedFile) -> None:
+        """Let `collect` delete the upload of a file whose push was refused."""
+        self._uploaded.difference_update(set(self._chunks_of([file])))
+
+    # -- the files of the choice -------------------------------------------------------------------
+
+    def missing(self) -> MissingFiles:
         """
         Write the needed files whose chunks have arrived, and return the next blob of each other.
 
-        With one blob at a time, the work of the loop does not grow with the size of a model.
+        With one blob at a time, the work of the loop does not grow with the size of a model. A file
+        is neither fetched nor written unless all of it fits.
         """
+        blobs = []
+        no_room = []
+        promised_bytes = 0
         rows = [row for row in self.chosen.rows if row.model in self._models]
-        blobs = [self._provide(file) for row in rows for file in row.needed]
-        return tuple(blob for blob in blobs if blob is not None)
+        for file in (file for row in rows for file in row.needed):
+            if self._open(file):
+                continue
+            lacking_bytes = self._lacking_bytes(file)
+            if problem := self._lack_of_room(promised_bytes + lacking_bytes):
+                no_room.append((file, problem))
+            elif blob := self._first_missing(file) or self._assemble(file):
+                blobs.append(blob)
+                promised_bytes += lacking_bytes
+        return MissingFiles(tuple(blobs), no_room=tuple(no_room))
 
     def assignments(self) -> dict[str, ModelAssignment]:
         """Return the content of the topic `model_assignments`."""
@@ -133,8 +197,9 @@ class FileStore:
         blobs = (blob for file in files for blob in file.blobs)
         return (chunk for blob in blobs for chunk in chunks_of(blob, self.chunks.read))
 
-    def _collect_chunks(self, used: Iterable[PushedFile]) -> None:
-        self.chunks.collect(set(self._chunks_of(used)))
+    def _used_chunks(self) -> Iterator[bytes]:
+        yield from tuple(self._uploaded)
+        yield from self._chunks_of(self._named_files())
 
     def _first_missing(self, file: PushedFile) -> Blob | None:
         for blob in file.blobs:
@@ -147,30 +212,71 @@ class FileStore:
         identity = hashlib.sha256(msgspec.json.encode(parts)).hexdigest()
         return self._directory / f'file_{identity[:32]}'
 
-    def _provide(self, file: PushedFile) -> Blob | None:
-        """Return the first blob that a file lacks, or None once the file is on the disk."""
+    def _sizes_of(self, file: PushedFile) -> dict[Path, int]:
         directory = self._directory_of(file)
-        sizes = {directory / name: size for name, size in file.sizes.items()}
-        if directory not in self._complete and not self._verify(file, sizes):
-            if blob := self._first_missing(file) or self._assemble(file, sizes):
-                return blob
-        self._complete.add(directory)
-        return None
+        return {directory / name: size for name, size in file.sizes.items()}
 
-    def _verify(self, file: PushedFile, sizes: Mapping[Path, int]) -> bool:
-        """Return whether the files are intact, and restore their chunks for other robots."""
-        if not all(path.is_file() and path.stat().st_size == size for path, size in sizes.items()):
-            return False
-        return tuple(cut_files(sizes, self._restore_chunk, self._restore_chunk)) == file.blobs
+    def _lacking_bytes(self, file: PushedFile) -> int:
+        """Return by how much the store must grow to hold a file."""
+        loose = self.chunks.loose.sizes()
+        held_bytes = sum(loose.get(chunk, 0) for chunk in set(self._chunks_of([file])))
+        held_bytes += sum(path.stat().st_size for path in self._sizes_of(file) if path.is_file())
+        return max(0, file.size + file.size // FANOUT - held_bytes)
 
-    def _restore_chunk(self, chunk: bytes, data: bytes) -> None:
-        if self._read(chunk) is None:
-            self.chunks.keep(chunk, data)
+    def _lack_of_room(self, size_bytes: int) -> str:
+        """Return why the store cannot grow by this much, even without its garbage, or ''."""
+        if not size_bytes:
+            return ''
+        used_bytes, bytes_max = self._budget.measure()
+        if used_bytes + size_bytes > bytes_max:
+            self.collect()
+            try:
+                self._budget.require(size_bytes)
+            except NoRoomError as error:
+                return str(error)
+        return ''
 
-    def _assemble(self, file: PushedFile, sizes: Mapping[Path, int]) -> Blob | None:
-        """Write the files; return the first blob with a damaged chunk, if there is one."""
+    def _open(self, file: PushedFile) -> bool:
+        """Return whether the files are on the disk; those of an earlier boot are verified once."""
+        directory = self._directory_of(file)
+        if directory not in self.chunks.placed and directory.is_dir():
+            # Older releases wrote each file under another name first.
+            for leftover in directory.rglob(f'*{UNFINISHED}'):
+                leftover.unlink()
+            self._verify(file)
+        return directory in self._complete
+
+    def _verify(self, file: PushedFile) -> bool:
+        """Return whether the files are intact. Their chunks are served from them in any case."""
+        directory = self._directory_of(file)
+        sizes = self._sizes_of(file)
+        placed = self.chunks.placed.setdefault(directory, PlacedChunks(sizes))
+        offsets = count(0, CHUNK_BYTES)
+
+        def place_leaf(chunk: bytes, data: bytes) -> None:
+            self._check_open()
+            placed.offsets[chunk] = next(offsets)
+            self.chunks.loose.remove(chunk)
+
+        def place_node(chunk: bytes, data: bytes) -> None:
+            placed.nodes[chunk] = data
+            self.chunks.loose.remove(chunk)
+
         try:
-            write_files(sizes, chain.from_iterable(leaves_of(x, self._read) for x in file.blobs))
+            blobs = tuple(cut_files(sizes, place_leaf, place_node))
+        except (FileNotFoundError, ValueError):
+            # A crash has interrupted the writing, which resumes with the remaining chunks.
+            return False
+        if blobs != file.blobs or any(path.stat().st_size != size for path, size in sizes.items()):
+            return False
+        self._complete.add(directory)
+        return True
+
+    def _assemble(self, file: PushedFile) -> Blob | None:
+        """Write the files; return the first blob with a damaged chunk, if there is one."""
+        sizes = self._sizes_of(file)
+        try:
+            write_files(sizes, self._moved_leaves(file))
         except BadChunkError:
             # A read removes a damaged chunk, which is then fetched again.
             for chunk in self._chunks_of([file]):
@@ -181,9 +287,25 @@ class FileStore:
         for directory in {parent for path in sizes for parent in path.parents}:
             if directory.is_relative_to(self._directory):
                 sync_folder(directory)
+        if not self._verify(file):
+            raise ValueError('the disk does not return what was written')
         return None
 
+    def _moved_leaves(self, file: PushedFile) -> Iterator[bytes]:
+        """Yield the content for `write_files`, and delete each loose leaf once it is written."""
+        directory = self._directory_of(file)
+        placed = self.chunks.placed.setdefault(directory, PlacedChunks(self._sizes_of(file)))
+        leaves = chain.from_iterable(leaves_of(blob, self._read) for blob in file.blobs)
+        for offset, leaf in zip(count(0, CHUNK_BYTES), leaves):
+            yield leaf
+            chunk = chunk_hash(leaf, leaf=True)
+            placed.offsets[chunk] = offset
+            self.chunks.loose.remove(chunk)
+
     def _read(self, chunk: bytes) -> bytes | None:
+        self._check_open()
+        return self.chunks.read(chunk)
+
+    def _check_open(self) -> None:
         if self._is_closed.is_set():
             raise InterruptedError('the store is closed')
-        return self.chunks.read(chunk)

@@ -90,6 +90,7 @@ class ModelServices(NodePart):
     ) -> None:
         super().__init__(context)
         self._robot = context.config.robot
+        self._disk = context.disk
         self._expected = trials
         self._worker = ModelWorker(self._robot, models, context.failed)
         self._contributing = 0
@@ -122,7 +123,7 @@ class ModelServices(NodePart):
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Return the models and the chunks stored in the directory."""
-        chunks = self._worker.open(folder / 'models', incarnation)
+        chunks = self._worker.open(folder / 'models', incarnation, self._disk)
         return {'models': self._worker.setups, 'chunks': chunks}
 
     def end(self) -> None:

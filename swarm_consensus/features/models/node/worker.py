@@ -16,6 +16,7 @@ from swarm_consensus.core.base.blobs import HASH_BYTES, Blob, cut, join
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.values.events import Input
+from swarm_consensus.core.storage.budget import DataKind, RobotDisk
 from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.features.models.chunks import FolderChunks
@@ -130,7 +131,7 @@ class ModelWorker:
             for state in self._states.values()
         )
 
-    def open(self, folder: Path, incarnation: int) -> FolderChunks:
+    def open(self, folder: Path, incarnation: int, disk: RobotDisk) -> FolderChunks:
         """
         Open the directory before the first job, reusing files from an earlier boot.
 
@@ -138,10 +139,12 @@ class ModelWorker:
         :raises OSError: the directory cannot be created or written.
         """
         self._folder, self._incarnation = folder, incarnation
-        self.chunks = FolderChunks(folder / 'chunks', CHUNKS_BYTES_MAX)
+        self._budget = disk.budget(DataKind.SHARED_MODELS, folder)
+        self.chunks = FolderChunks(folder / 'chunks', CHUNKS_BYTES_MAX, self._budget)
         for name, state in self._states.items():
             if not self._keep_again(state.chunks):
-                raise OSError(f'no room for the parameters of model {name}')
+                cause = self._budget.refusal or 'the disk is full'
+                raise OSError(f'no room for the parameters of model {name}: {cause}')
             for path in (folder / name).glob(_PARAMETERS_FILE):
                 self._take_back(state, path)
         return self.chunks
@@ -335,6 +338,9 @@ class ModelWorker:
         folder = self._folder / state.model.name
         file = folder / f'{blob.root.hex()}.npz'
         try:
+            # A boot writes the file in force again, which must work at the budget too.
+            if not file.exists():
+                self._budget.claim(blob.size)
             folder.mkdir(parents=True, exist_ok=True)
             with atomic_write(file) as opened:
                 write_arrays(opened, architecture.split(vector))

@@ -125,6 +125,7 @@ class _Want:
         inconsistent blob.
     :ivar asked: all robots asked so far; their late responses are accepted.
     :ivar lacking: robots that lack the chunk or sent wrong data, each with an expiry tick.
+    :ivar denied: all robots that have ever been in `lacking`.
     :ivar holder: robot with a request in flight; '' if there is none.
     :ivar due: tick at which the request times out, or before which no request is sent.
     """
@@ -132,6 +133,7 @@ class _Want:
     users: dict[Blob, BlobPart] = field(default_factory=dict)
     asked: set[str] = field(default_factory=set)
     lacking: dict[str, int] = field(default_factory=dict)
+    denied: set[str] = field(default_factory=set)
     holder: str = ''
     due: int = 0
     attempts: int = 0
@@ -196,6 +198,17 @@ class BlobTransfer:
     def wanted(self) -> Collection[Blob]:
         """Return the blobs that have not arrived yet."""
         return self._fetches.keys()
+
+    def denied_chunk(self, blob: Blob, robots: Collection[str]) -> bytes | None:
+        """
+        Return a blob's oldest missing chunk if each of the robots has said that it lacks it.
+
+        That chunk is requested again first, so it does not stay the oldest once a robot has it.
+        """
+        for chunk, want in self._wants.items():
+            if blob in want.users:
+                return chunk if want.denied.issuperset(robots) else None
+        return None
 
     # -- requests ----------------------------------------------------------------------------------
 
@@ -322,6 +335,7 @@ class BlobTransfer:
         self._activate()
 
     def _lacks(self, chunk: bytes, want: _Want, robot: str) -> None:
+        want.denied.add(robot)
         want.lacking[robot] = self._now + self._config.lacking_ticks
         if want.holder == robot:
             if self._in_flight_max is not None:
@@ -365,12 +379,12 @@ class BlobTransfer:
         for name in tuple(self._peers):
             if name not in alive and not self._peers[name].under_way:
                 del self._peers[name]
-        self._expire()
+        self._expire(alive)
         self._ask(alive)
 
-    def _expire(self) -> None:
+    def _expire(self, alive: Collection[str]) -> None:
         for chunk, want in tuple(self._under_way.items()):
-            if want.due <= self._now:
+            if want.due <= self._now or want.holder not in alive:
                 self.counters.timeouts += 1
                 self._peers[want.holder].halve_window()
                 want.attempts += 1
@@ -423,6 +437,8 @@ class BlobTransfer:
         able = [name for name in others if room[name] > 0 and name not in want.lacking]
         if not able:
             return ''
+        # In a large swarm, `lacking` expires before all robots were asked.
+        able = [name for name in able if name not in want.denied] or able
         sources = frozenset[str]().union(*(self._fetches[blob].sources for blob in want.users))
         # Prefer the blob's sources; after timeouts, use the peer with the most free window.
         known = [name for name in able if name in sources]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from random import Random
 
-from swarm_consensus.core.base.blobs import CHUNK_BYTES
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, Blob
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.radio.pacing.budget import TokenBucket
@@ -52,15 +52,20 @@ class ChunkCourier:
         """Advance the transfer."""
         core = self._core
         if ticks and not self.transfer.idle:
-            others = [
-                name for name in core.members.configured_alive(now_ns) if name != core.config.robot
-            ]
             self.transfer.tick(
                 ticks,
-                others,
+                self._others(now_ns),
                 may_serve=not core.sender.overload_reason(TrafficClass.BULK),
                 in_flight_max=self._pace.level(now_ns) // CHUNK_BYTES if self._pace else None,
             )
+
+    def denied_chunk(self, blob: Blob, now_ns: int) -> bytes | None:
+        """Return a chunk of a wanted blob that every other live robot lacks, if one is known."""
+        return self.transfer.denied_chunk(blob, self._others(now_ns))
+
+    def _others(self, now_ns: int) -> list[str]:
+        core = self._core
+        return [name for name in core.members.configured_alive(now_ns) if name != core.config.robot]
 
     def carry_out(self) -> Sequence[Arrived | MalformedBlob]:
         """Store and send what the transfer has produced; return the fetches that have ended."""

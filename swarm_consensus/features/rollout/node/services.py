@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 import threading
@@ -12,7 +14,7 @@ import msgspec
 from std_msgs.msg import String
 
 from swarm_consensus import msg
-from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunk_hash
+from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decide.values.types import Status
@@ -21,6 +23,7 @@ from swarm_consensus.core.ros.node.audit import audit_change
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.core.storage.turns import start_thread
 from swarm_consensus.features.rollout import messages
 from swarm_consensus.features.rollout.manifest import DIRECTORY
 from swarm_consensus.features.rollout.protocol.values import (
@@ -36,6 +39,8 @@ from swarm_consensus.inference.pushed.offers import RunnerStatus
 from swarm_consensus.srv import ChangeModel, ListModels
 
 DEADLINE_S_MAX = 86_400.0
+# Interval at which abandoned uploads, and chunks that arrived too late, are deleted.
+SWEEP_S = 30.0
 
 
 class RolloutServices(NodePart):
@@ -51,6 +56,8 @@ class RolloutServices(NodePart):
         # None until the runtime has opened the robot's directory.
         self._directory: Path | None = None
         self._store: FileStore | None = None
+        self._sweeper: threading.Thread | None = None
+        self._has_ended = threading.Event()
         self._lock = threading.Lock()
         self._assignments = assignments
 
@@ -58,16 +65,21 @@ class RolloutServices(NodePart):
         """Prepare the thread, which starts with its first job."""
         super().begin(driver)
         self._thread = ThreadPoolExecutor(1, 'rollout')
+        self._has_ended.clear()
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
         """Assign the files of the last boot."""
         self._directory = folder / DIRECTORY
         if self._directory.exists():
-            self._in_thread(None)
+            self._in_thread(partial(self._assign, None))
         return {}
 
     def end(self) -> None:
-        """Join the thread."""
+        """Join the threads."""
+        self._has_ended.set()
+        if self._sweeper is not None:
+            self._sweeper.join()
+            self._sweeper = None
         if self._store is not None:
             self._store.close()
         if self._driver is not None:
@@ -78,7 +90,7 @@ class RolloutServices(NodePart):
 
     def deliver(self, output: messages.ChosenFiles) -> None:
         """Pass the choice to the thread."""
-        self._in_thread(output)
+        self._in_thread(partial(self._assign, output))
 
     def open_store(self) -> FileStore:
         """Return the store; raise ValueError while the node is inactive."""
@@ -86,13 +98,19 @@ class RolloutServices(NodePart):
             if self._directory is None:
                 raise ValueError(INACTIVE)
             if self._store is None:
-                self._store = FileStore(self._directory, set(self._models.values()))
+                models = set(self._models.values())
+                self._store = FileStore(self._directory, models, self._context.disk)
+                self._sweeper = start_thread('rollout sweep', self._sweep, self._context.failed)
             return self._store
 
-    def _in_thread(self, chosen: messages.ChosenFiles | None) -> None:
+    def _sweep(self) -> None:
+        while not self._has_ended.wait(SWEEP_S):
+            self._in_thread(self._collect)
+
+    def _in_thread(self, job: Callable[[], object]) -> None:
         def run() -> None:
             try:
-                self._assign(chosen)
+                job()
             except Exception as error:  # noqa: BLE001 -- it stops the node
                 self._context.failed(error)
 
@@ -106,7 +124,7 @@ class RolloutServices(NodePart):
                 store.load()
             else:
                 store.choose(chosen)
-            missing = messages.MissingFiles(store.missing())
+            missing = store.missing()
         except InterruptedError:
             # The node is deactivated. Its next boot provides the files.
             return
@@ -116,8 +134,18 @@ class RolloutServices(NodePart):
         self._assignments.publish(String(data=msgspec.json.encode(store.assignments()).decode()))
         if (driver := self._driver) is not None:
             driver.put(missing)
+        self._collect()
+
+    def _collect(self, refused: PushedFile | None = None) -> None:
+        """Delete what is unused, including the upload of a refused push."""
+        store = self.open_store()
         try:
+            if refused is not None:
+                store.discard_upload(refused)
             store.collect()
+        except InterruptedError:
+            # The node is deactivated. Its next boot deletes the rest.
+            return
         except OSError as error:
             self._node.get_logger().warning(f'an unused model file cannot be deleted: {error}')
 
@@ -170,6 +198,9 @@ class RolloutServices(NodePart):
             lambda key: messages.ModelChangeRequest(key, operation, request.request_id, timeout_ns),
             own_answer,
         )
+        if isinstance(operation, PushFile) and answer.status is Status.REFUSED and self._store:
+            with suppress(RuntimeError):  # deactivated; the next boot deletes the upload
+                self._in_thread(partial(self._collect, operation.file))
         arguments = {
             'operation': type(operation).__name__,
             'model': request.model,
@@ -181,11 +212,9 @@ class RolloutServices(NodePart):
     def _keep(self, data: bytes, leaves: bool) -> None:
         if len(data) > messages.UPLOAD_CHUNKS_MAX * CHUNK_BYTES:
             raise ValueError(f'an upload has at most {messages.UPLOAD_CHUNKS_MAX} chunks')
-        chunks = self.open_store().chunks
+        store = self.open_store()
         for start in range(0, len(data), CHUNK_BYTES):
-            chunk = data[start : start + CHUNK_BYTES]
-            if not chunks.keep(chunk_hash(chunk, leaf=leaves), chunk):
-                raise ValueError('the disk has no room for the file')
+            store.keep_uploaded(data[start : start + CHUNK_BYTES], is_leaf=leaves)
 
     def _operation(self, request: ChangeModel.Request) -> ModelChange:
         if request.operation == request.CANCEL:

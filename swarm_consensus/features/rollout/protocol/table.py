@@ -124,7 +124,7 @@ class RolloutTable(ReplicatedType):
         if row is None or row.trial is None or end.revision not in (0, row.candidate):
             return RolloutResult(RolloutStatus.NO_TRIAL)
         runners = [each for each in self.runners(self.reports) if each.model == row.model]
-        if refusal := end.refusal or _refusal([x for x in runners if x.tried == row.candidate]):
+        if refusal := end.refusal or refusal_of([x for x in runners if x.tried == row.candidate]):
             return self._put(replace(row, trial=None, refusal=refusal[:VERDICT_CHARACTERS_MAX]))
         adopted = FileRevision(row.candidate, row.trial.file)
         subjects = tuple(sorted({each.subject for each in runners} - {''}))[:SUBJECTS_MAX]
@@ -177,7 +177,8 @@ class RolloutTable(ReplicatedType):
         return self
 
 
-def _refusal(tried: Sequence[ModelRunner]) -> str:
+def refusal_of(tried: Sequence[ModelRunner]) -> str:
+    """Return why the nodes that have tried a file keep it from being adopted, or ''."""
     if not tried:
         return 'no robot that is up runs this model'
     refused = [each for each in tried if not each.accepted]

@@ -8,6 +8,7 @@ from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, Blob, cut
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
 from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.rollout.messages import (
+    NO_HOLDER,
     MissingFiles,
     ModelChangeRequest,
     ModelListRequest,
@@ -192,3 +193,32 @@ def test_large_file_reports_its_progress_and_keeps_the_preprocessing_through_a_r
     report(depot, ROBOTS[:1], revision, runs=revision, preprocessing='in force')
     push(depot)
     assert row(depot).trial.file.kept == 'in force'
+
+
+def test_file_that_no_live_robot_has_is_refused_within_seconds_and_is_not_shown_as_fetched():
+    depot = fleet()
+    push(depot, file=LARGE)
+    depot.fleet.power_off('robot_3')
+    for robot in ROBOTS[:2]:
+        depot.swarm.put(robot, MissingFiles(BLOBS[:1]))
+    # The dead robot may have the file for as long as it counts as alive, which is 10 s here.
+    assert not depot.run(8, lambda: row(depot).trial is None)
+    assert depot.run(10, lambda: row(depot).trial is None)
+    assert NO_HOLDER in row(depot).refusal
+
+    revision = push(depot).revision
+    for robot in ROBOTS[:2]:
+        depot.swarm.put(robot, MissingFiles(()))
+    report(depot, ROBOTS[:2], revision)
+    assert choice(depot).revision == revision
+    depot.swarm.put('robot_2', MissingFiles(row(depot).current.file.blobs))
+    depot.run(6)
+    assert depot.ask(ModelListRequest).listing.runners[1].problem == NO_HOLDER
+
+
+def test_robot_without_room_ends_the_trial_while_the_others_still_fetch():
+    depot = fleet()
+    push(depot, file=LARGE)
+    depot.swarm.put('robot_2', MissingFiles((), no_room=((LARGE, 'no room'),)))
+    assert depot.run(6, lambda: row(depot).trial is None)
+    assert row(depot).refusal == 'refused by robot_2; robot_2: no room'

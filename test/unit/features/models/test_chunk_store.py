@@ -5,8 +5,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from swarm_testing.small_disk import SmallDisk
 
 from swarm_consensus.core.base.blobs import cut, join
+from swarm_consensus.core.storage.budget import DataKind, RobotDisk
 from swarm_consensus.features.models import chunks as module
 from swarm_consensus.features.models.chunks import FolderChunks, MemoryChunks
 
@@ -15,9 +17,14 @@ BLOB, CHUNKS = cut(DATA)
 ROOM = 1 << 20
 
 
+def opened(folder, bytes_max, disk=None):
+    budget = (disk or RobotDisk()).budget(DataKind.SHARED_MODELS, folder)
+    return FolderChunks(folder, bytes_max, budget)
+
+
 @pytest.fixture(params=['memory', 'folder'])
 def store(request, tmp_path: Path):
-    return MemoryChunks() if request.param == 'memory' else FolderChunks(tmp_path / 'c', ROOM)
+    return MemoryChunks() if request.param == 'memory' else opened(tmp_path / 'c', ROOM)
 
 
 def fill(store) -> None:
@@ -43,10 +50,10 @@ def test_unused_chunks_are_garbage_collected(store, monkeypatch):
 
 
 def test_chunks_persist_across_restart(tmp_path):
-    fill(FolderChunks(tmp_path, ROOM))
+    fill(opened(tmp_path, ROOM))
     (tmp_path / ('ab' * 32 + '.part')).write_bytes(b'half')
     (tmp_path / 'readme').write_text('not ours')
-    again = FolderChunks(tmp_path, ROOM)
+    again = opened(tmp_path, ROOM)
     assert join(BLOB, again.read) == DATA
     assert {path.name for path in tmp_path.iterdir()} == {
         *(name.hex() for name in CHUNKS),
@@ -56,18 +63,18 @@ def test_chunks_persist_across_restart(tmp_path):
 
 @pytest.mark.parametrize('spoil', ['short', 'flipped', 'empty', 'long', 'gone'])
 def test_corrupt_chunk_is_dropped_on_read(tmp_path, spoil):
-    fill(FolderChunks(tmp_path, ROOM))
+    fill(opened(tmp_path, ROOM))
     name = next(iter(CHUNKS))
     path, data = tmp_path / name.hex(), CHUNKS[name]
     if spoil == 'gone':
-        store = FolderChunks(tmp_path, ROOM)
+        store = opened(tmp_path, ROOM)
         path.unlink()
     else:
         flipped = bytes([data[0] ^ 1]) + data[1:]
         path.write_bytes(
             {'short': data[:-1], 'flipped': flipped, 'empty': b'', 'long': data + b'0'}[spoil]
         )
-        store = FolderChunks(tmp_path, ROOM)
+        store = opened(tmp_path, ROOM)
     assert store.held(name)
     assert store.read(name) is None
     assert not store.held(name) and not path.exists()
@@ -76,21 +83,28 @@ def test_corrupt_chunk_is_dropped_on_read(tmp_path, spoil):
 
 def test_store_refuses_chunks_beyond_size_limit(tmp_path):
     first, *rest = CHUNKS
-    store = FolderChunks(tmp_path, len(CHUNKS[first]) + 10)
+    store = opened(tmp_path, len(CHUNKS[first]) + 10)
     assert store.keep(first, CHUNKS[first])
     assert not store.keep(rest[0], CHUNKS[rest[0]])
     assert store.keep(first, CHUNKS[first])
 
 
 def test_garbage_collection_keeps_recently_added_chunks(tmp_path):
-    store = FolderChunks(tmp_path, ROOM)
+    store = opened(tmp_path, ROOM)
     fill(store)
     assert store.collect(()) == 0
-    assert FolderChunks(tmp_path, ROOM).collect(()) == len(CHUNKS)
+    assert opened(tmp_path, ROOM).collect(()) == len(CHUNKS)
 
 
 def test_unwritable_disk_refuses_chunk(tmp_path):
-    store = FolderChunks(tmp_path / 'c', ROOM)
+    store = opened(tmp_path / 'c', ROOM)
     (tmp_path / 'c').rmdir()
     name = next(iter(CHUNKS))
     assert not store.keep(name, CHUNKS[name]) and not store.held(name)
+
+
+def test_store_refuses_chunks_beyond_its_budget(tmp_path):
+    disk = SmallDisk(tmp_path, 200_000)
+    store = opened(tmp_path, ROOM, disk)
+    name = next(iter(CHUNKS))
+    assert not store.keep(name, CHUNKS[name]) and 'shared models' in disk.refusals()[0]

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from swarm_testing.onnx_models import linear_model, split_weights, with_ballast
 
-from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, CHUNK_BYTES, chunk_hash, cut
+from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, CHUNK_BYTES, cut
 from swarm_consensus.features.rollout.bundle import ModelBundle
 from swarm_consensus.features.rollout.messages import TRIAL_S, ChosenFiles, default_deadline_s
 from swarm_consensus.features.rollout.protocol.values import PUSH_BYTES_MAX, FileRevision, ModelRow
@@ -45,8 +45,7 @@ def test_the_name_of_a_file_is_not_pushed_as_a_label(single):
 def upload(bundle, store):
     for data, leaves in bundle.uploads():
         for start in range(0, len(data), CHUNK_BYTES):
-            chunk = data[start : start + CHUNK_BYTES]
-            store.chunks.keep(chunk_hash(chunk, leaf=leaves), chunk)
+            store.keep_uploaded(data[start : start + CHUNK_BYTES], is_leaf=leaves)
 
 
 def choosing(file, directory):
@@ -72,9 +71,9 @@ def test_large_split_model_arrives_with_its_hash_and_is_never_held(split, tmp_pa
         bundle, file = read(split)
         store = choosing(file, tmp_path / 'robot')
         assert len(file.blobs) == 2 and len(file.weights) > 1
-        assert store.missing() == file.blobs[:1]
+        assert store.missing().blobs == file.blobs[:1]
         upload(bundle, store)
-        assert store.missing() == ()
+        assert store.missing().blobs == ()
         _, peak_bytes = tracemalloc.get_traced_memory()
     finally:
         tracemalloc.stop()
@@ -84,23 +83,26 @@ def test_large_split_model_arrives_with_its_hash_and_is_never_held(split, tmp_pa
     assert path.with_name('config.json').read_text() == '{}'
     assert default_deadline_s(file, 1_000) > TRIAL_S + file.size / 1_000 > 20 * 60
 
-    # With both copies damaged, only the affected blob is fetched again.
-    with (path.parent / file.weights[-1].name).open('ab') as weights:
-        weights.write(b'more')
-    (tmp_path / 'robot' / 'chunks' / file.blobs[1].root.hex()).write_bytes(b'')
+    # Only the damaged blob is fetched again.
+    with (path.parent / file.weights[-1].name).open('r+b') as weights:
+        weights.seek(-1, 2)
+        weights.write(b'?more')
     store = choosing(file, tmp_path / 'robot')
-    assert store.missing() == file.blobs[1:] and not store.assignments()['m'].current.path
+    assert store.missing().blobs == file.blobs[1:] and not store.assignments()['m'].current.path
 
 
-def test_split_model_is_verified_at_boot_and_repaired_from_its_chunks(split, tmp_path):
+def test_split_model_is_verified_at_boot_and_repaired(split, tmp_path):
     bundle, file = read(split)
     store = choosing(file, tmp_path / 'robot')
     upload(bundle, store)
-    assert store.missing() == ()
+    assert store.missing().blobs == ()
     path = Path(store.assignments()['m'].current.path)
     weights = path.parent / file.weights[0].name
     weights.write_bytes(b'x' * file.weights[0].size)
-    assert choosing(file, tmp_path / 'robot').missing() == ()
+    store = choosing(file, tmp_path / 'robot')
+    assert store.missing().blobs == file.blobs and not store.assignments()['m'].current.path
+    upload(bundle, store)
+    assert store.missing().blobs == ()
     assert hash_model(path) == hash_model(split)
 
 

@@ -2,14 +2,16 @@
 
 import asyncio
 import os
+from pathlib import Path
 import sys
 
 import pytest
 
+from swarm_consensus.core.base.blobs import cut
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.features.rollout import cli
+from swarm_consensus.features.rollout import cli, client
 from swarm_consensus.features.rollout.messages import ModelChoice, ModelListing
-from swarm_consensus.features.rollout.protocol.values import ModelRunner
+from swarm_consensus.features.rollout.protocol.values import ModelRunner, PushedFile
 from swarm_consensus.inference.pushed.offers import BUILDING_ENGINE
 
 
@@ -39,3 +41,19 @@ def test_only_a_yes_after_the_question_confirms(typed, is_confirmed, monkeypatch
     with open(terminal) as stdin, open(keyboard):
         monkeypatch.setattr(sys, 'stdin', stdin)
         assert asyncio.run(answer()) == is_confirmed
+
+
+def test_push_ends_when_its_robot_stops_answering(monkeypatch):
+    monkeypatch.setattr(client, 'SILENT_S', 0.0)
+
+    class DeadRobot:
+        async def _list(self, timeout):
+            return ModelListing(Status.UNKNOWN, 'no answer')
+
+    push = client._Push(
+        model='m', path=Path(), labels=(), settings={}, time_max_s=0.0, deadline_s=1.0,
+        timeout_s=0.0, on_progress=print, holds=False, confirm=None,
+    )  # fmt: skip
+    file = PushedFile('a.onnx', cut(b'model')[0])
+    outcome = asyncio.run(push._decision(DeadRobot(), asyncio, file, 9, holds=False))
+    assert outcome.status is Status.UNKNOWN and 'robot of the push is lost' in outcome.reason

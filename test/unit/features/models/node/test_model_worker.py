@@ -16,6 +16,7 @@ from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.loop.values.events import Input
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
+from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.features.models.messages import (
     ModelContributed,
     ModelDamaged,
@@ -58,7 +59,7 @@ class Place:
         self.told: list[Input] = []
         self.errors: list[Exception] = []
         self.worker = ModelWorker('r1', (shared(file),), self.errors.append)
-        self.chunks = self.worker.open(folder, INCARNATION)
+        self.chunks = self.worker.open(folder, INCARNATION, RobotDisk())
         self.worker.begin(self.told.append)
         self.initial = self.worker.setups[0].initial
 
