@@ -8,7 +8,7 @@ their data is a checksum, whose size is the data offset, followed by msgpack.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 import io
 import os
 from pathlib import Path
@@ -41,6 +41,8 @@ LIBRARY = 'swarm_consensus'
 _TOPIC = '/recording'
 # Little endian; no dimensions, the offset, then the length of the data.
 _HEAD = struct.Struct('<4sIII')
+# MCAP's opcode, length, channel, sequence number and two times.
+_MESSAGE_HEAD_BYTES = 31
 _LITTLE_ENDIAN = b'\0\1\0\0'
 # Precedes the msgpack data; recordings from older releases have no checksum and offset 0.
 _CHECKSUM = struct.Struct('<I')
@@ -63,11 +65,15 @@ class JournalWriter:
     Writer for a new recording; never overwrites an existing file.
 
     :param topic: topic name of the messages.
+    :param claim: `DiskBudget.claim`, called before a message is written.
     :raises OSError: if the file cannot be created.
     """
 
-    def __init__(self, path: Path, topic: str) -> None:
+    def __init__(
+        self, path: Path, topic: str, claim: Callable[[int], object] = lambda size_bytes: None
+    ) -> None:
         self.path = path
+        self._claim = claim
         self._file = GrowingFile(path)
         self._writer = Writer(
             cast(IO[bytes], self._file),
@@ -86,10 +92,11 @@ class JournalWriter:
 
         :param time_ns: wall clock time, for users and tools.
         :param data: plain data.
-        :raises OSError: if the disk is full.
+        :raises OSError: if the disk or the budget is full.
         """
         packed = msgspec.msgpack.encode(data)
         packed = _CHECKSUM.pack(zlib.crc32(packed)) + packed
+        self._claim(_MESSAGE_HEAD_BYTES + _HEAD.size + len(packed))
         self._count += 1
         self._writer.add_message(
             self._channel,

@@ -24,6 +24,7 @@ from swarm_consensus.core.loop.values.events import Input, Notice, Output
 from swarm_consensus.core.loop.values.ports import Clock, Transport
 from swarm_consensus.core.radio.wire.codec import tapped_encoding
 from swarm_consensus.core.radio.wire.frame import TrafficClass
+from swarm_consensus.core.storage.budget import DataKind, RobotDisk
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
 
@@ -57,12 +58,13 @@ class RecordedRuntime:
     """
     Runtime wrapper that records all inputs, and enough to verify the outputs.
 
-    If recording fails, for example on a full disk, it stops with a notice and the robot keeps
+    If recording fails, for example at its budget, it stops with a notice and the robot keeps
     running.
 
     :param settings: plain data from which a replay rebuilds the settings.
     :param seed: random seed; None takes one from the operating system.
     :param wall_ns: returns the wall clock time for message timestamps.
+    :param disk: gives the recordings of this robot their budget.
     :raises OSError: if the file cannot be created.
     """
 
@@ -78,6 +80,7 @@ class RecordedRuntime:
         make: Make,
         seed: int | None = None,
         wall_ns: Callable[[], int] = time.time_ns,
+        disk: RobotDisk | None = None,
     ) -> None:
         if seed is None:
             seed = SystemRandom().getrandbits(SEED_BITS)
@@ -87,7 +90,10 @@ class RecordedRuntime:
         tape = Tape()
         self._tape = tape
         make_private_folder(path.parent)
-        self._journal: JournalWriter | None = JournalWriter(path, f'/{robot}/recording')
+        budget = (disk or RobotDisk()).budget(DataKind.RECORDINGS, path.parent, f'{robot}-*.mcap')
+        self._journal: JournalWriter | None = JournalWriter(
+            path, f'/{robot}/recording', budget.claim
+        )
         self._problem = ''
         try:
             self._runtime = make(

@@ -61,6 +61,7 @@ from swarm_consensus.core.settings.consensus_parameters import (
     CONSENSUS_PARAMETERS,
     named_parameters,
 )
+from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.core.storage.disk_writes import DiskWrites
 from swarm_consensus.core.storage.errors import (
     StorageDamaged,
@@ -116,6 +117,7 @@ class ConsensusNode(ManagedNode):
         self._has_runtime_ended = False
         self._simulation: SimulationLink | None = None
         self._taps = TopicTaps()
+        self._disk = RobotDisk()
         self._disk_writes = DiskWrites()
         self._link: NodeLink | None = None
         self._parts: list[NodePart] = []
@@ -171,6 +173,7 @@ class ConsensusNode(ManagedNode):
             link=self._link,
             keyring=self._keyring,
         )
+        self._disk = context.disk
         self._disk_writes = context.disk_writes
         enabled = list(enabled_parts(values))
         for create_part in (
@@ -323,6 +326,7 @@ class ConsensusNode(ManagedNode):
                 clock=clock,
                 transport=transport,
                 make=create_runtime,
+                disk=self._disk,
             )
         except BaseException:
             opened.storage.close()

@@ -20,6 +20,7 @@ from swarm_consensus.core.settings.consensus_parameters import (
 )
 from swarm_consensus.core.settings.swarm_paths import expanded
 from swarm_consensus.core.settings.value_check import check_value
+from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
 
@@ -60,6 +61,7 @@ def recorded(
     clock: Clock,
     transport: Transport,
     make: Make,
+    disk: RobotDisk,
 ) -> Steppable:
     """
     Return a runtime that is recorded to its own file in `folder`.
@@ -78,6 +80,7 @@ def recorded(
         clock=clock,
         transport=transport,
         make=make,
+        disk=disk,
     )
 
 

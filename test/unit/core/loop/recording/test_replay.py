@@ -20,6 +20,7 @@ import pytest
 from swarm_testing.keyed_swarm import OPERATOR, swarm_keys
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.simulations.search import Searchers, scripted
+from swarm_testing.small_disk import SmallDisk
 from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
@@ -53,6 +54,7 @@ from swarm_consensus.core.radio.keys.dealing import deal
 from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.core.ros.node.recording import runtime_factory
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.core.storage.budget import DataKind
 from swarm_consensus.core.storage.memory import DurabilityPoint
 from swarm_consensus.core.storage.recovery import Opened
 from swarm_consensus.features.fleet.missions.node.recording import CODES, code_of, registry_from
@@ -701,6 +703,16 @@ def test_full_disk_stops_recording_but_not_robot(
     assert [each.choice for each in swarm.decisions(leader)] == ['dock']
     notices = [each for _, _, each in swarm.told if 'recording stopped' in repr(each)]
     assert len(notices) == 3 and 'No space left' in repr(notices[0])
+
+
+def test_recording_ends_at_its_budget_and_stays_readable(tmp_path: Path) -> None:
+    path = tmp_path / 'x.mcap'
+    budget = SmallDisk(tmp_path, 80_000).budget(DataKind.RECORDINGS, tmp_path)
+    with JournalWriter(path, '/a/recording', budget.claim) as journal:
+        journal.write(1, bytes(6_000))
+        with pytest.raises(OSError, match='no room .* of recordings'):
+            journal.write(2, bytes(6_000))
+    assert len(list(read_journal(path))) == 1
 
 
 def test_recording_does_not_overwrite_existing_file(tmp_path: Path) -> None:
