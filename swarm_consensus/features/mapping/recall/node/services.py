@@ -186,6 +186,7 @@ class MemoryServices(NodePart):
         values = context.values
         config = context.config
         self._failed = context.failed
+        self._disk = context.disk
         self._locations = context.locations
         given = config.of(RecallSettings)
         self._settings = MemorySettings(
@@ -212,7 +213,7 @@ class MemoryServices(NodePart):
         """Open the memory store, now that this robot has locked the directory."""
         warn = self._node.get_logger().warning
         self._worker = MemoryWorker(
-            folder, self._settings, warn, self._publish_sketch, self._failed
+            folder, self._settings, warn, self._publish_sketch, self._failed, self._disk
         )
         return {}
 

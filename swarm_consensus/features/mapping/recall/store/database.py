@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from swarm_consensus.core.storage.budget import NoRoomError, RobotDisk
 from swarm_consensus.features.mapping.recall.protocol.effects import ClaimedScore
 from swarm_consensus.features.mapping.recall.protocol.messages import (
     SCORE,
@@ -36,6 +37,7 @@ from swarm_consensus.features.mapping.recall.store.index import WORDS_WEIGHT, In
 from swarm_consensus.features.mapping.recall.store.journal import MemoryJournal
 from swarm_consensus.features.mapping.recall.store.limits import MemoryLimits
 from swarm_consensus.features.mapping.recall.store.migrations import migrate
+from swarm_consensus.features.mapping.recall.store.room import MemoryRoom
 from swarm_consensus.features.mapping.recall.store.sharing import AUTOMATIC_KINDS
 from swarm_consensus.features.mapping.recall.store.stems import stems_of, word_stems
 from swarm_consensus.features.mapping.recall.store.terms import TermMerger
@@ -51,8 +53,6 @@ POSTINGS_MAX = 256
 BATCH = 16
 # Memories deleted at a time; queries wait meanwhile.
 FORGET_MAX = 2_000
-# SQLite's own log is written back at this size, and cut to it after a larger transaction.
-_WAL_BYTES = 4 << 20
 _DAMAGED = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 _COLUMNS = 'number, kind, text, time_ns, x, y, about, event, confidence, gone, relations'
 _TABLES = 'memories LEFT JOIN details USING (number)'
@@ -78,6 +78,7 @@ class MemoryStore:
     :param count_max: maximum number of notes, and of automatic memories.
     :param peers: the other robots.
     :param bytes_max: maximum size of the file, of which each of the two groups gets half.
+    :param disk: gives the memories their budget.
     :ivar forgotten: number of memories deleted since the store was opened.
     :ivar notes_evicted: how many of those were notes beyond the limits.
     :raises MemoryStoreError: the file cannot be used.
@@ -92,6 +93,7 @@ class MemoryStore:
         count_max: int,
         peers: tuple[str, ...] = (),
         bytes_max: int = BYTES_MAX,
+        disk: RobotDisk | None = None,
     ) -> None:
         self._path = path
         self.rules = rules
@@ -103,7 +105,7 @@ class MemoryStore:
         # LRU cache by word: the last memory covered, and the memories that contain the word.
         self._postings: dict[str, tuple[int, Array]] = {}
         self._embedder = embedder
-        self._limits = MemoryLimits(count_max, bytes_max // 2)
+        self._limits = self._automatic_limits = MemoryLimits(count_max, bytes_max // 2)
         # Only a new note evicts notes, so that its author can be told.
         self._has_new_notes = False
         self._merger = TermMerger()
@@ -113,14 +115,15 @@ class MemoryStore:
         with self._typed_errors():
             self._connection = sqlite3.connect(path, isolation_level=None)
             try:
-                self._begin(model)
+                self._begin(model, disk or RobotDisk())
             except BaseException:
                 self._connection.close()
                 raise
 
-    def _begin(self, model: str) -> None:
+    def _begin(self, model: str, disk: RobotDisk) -> None:
         migrate(self._connection, self._path)
-        self._connection.execute(f'PRAGMA journal_size_limit = {_WAL_BYTES}')
+        self._room = MemoryRoom(self._connection, self._path, disk)
+        self._fit_budget()
         self._recover()
         if self._embedder is not None and self._model() != model:
             with self._transaction():
@@ -139,6 +142,13 @@ class MemoryStore:
                 vectors = np.frombuffer(data, np.float16).reshape(len(found), -1)
             memories = [_memory(row) for row in found]
             self._index.add(memories, vectors, self._usage(memories))
+
+    def _fit_budget(self) -> None:
+        if (bytes_max := self._room.fit()) is not None:
+            limits = self._limits
+            self._automatic_limits = MemoryLimits(
+                limits.count_max, min(limits.bytes_max, bytes_max)
+            )
 
     def _usage(self, memories: Sequence[Memory]) -> list[Sequence[int]]:
         """Return what `Index.add` needs to know of consecutive memories."""
@@ -221,7 +231,8 @@ class MemoryStore:
         numbers, new = [], []
         with self._typed_errors(), self._writing():
             for place, each in enumerate(memories):
-                number, is_new = self._insert(each, None if vectors is None else vectors[place])
+                with self._room.growing():
+                    number, is_new = self._insert(each, None if vectors is None else vectors[place])
                 numbers.append(number)
                 if is_new:
                     new.append(place)
@@ -303,6 +314,8 @@ class MemoryStore:
         :returns: how many were deleted.
         :raises MemoryStoreError: the disk is full or failed.
         """
+        with self._typed_errors():
+            self._fit_budget()
         count = self._delete(self._index.expired(self.rules, now_ns))
         return count if count == FORGET_MAX else count + self.trim()
 
@@ -313,7 +326,7 @@ class MemoryStore:
                 self.notes_evicted += evicted
                 return evicted
             self._has_new_notes = False
-        return self._delete(self._index.excess(self._limits, notes=False))
+        return self._delete(self._index.excess(self._automatic_limits, notes=False))
 
     def _delete(self, numbers: list[int]) -> int:
         gone = sorted(numbers[:FORGET_MAX])
@@ -474,6 +487,8 @@ class MemoryStore:
             damaged = getattr(error, 'sqlite_errorcode', 0) & 0xFF in _DAMAGED
             kind = MemoryStoreDamaged if damaged else MemoryStoreError
             raise kind(f'{self._path}: {error}') from None
+        except NoRoomError as error:
+            raise MemoryStoreError(str(error)) from None
         except OSError as error:
             raise MemoryStoreError(f'the journal of {self._path}: {error.strerror}') from None
 

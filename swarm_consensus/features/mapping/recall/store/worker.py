@@ -13,6 +13,7 @@ import time
 from typing import TYPE_CHECKING, TypeVar
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.core.storage.folder import unused_path
 from swarm_consensus.core.storage.turns import Turns, drain_queue, start_thread
 from swarm_consensus.features.mapping.recall.protocol.messages import Memory
@@ -92,6 +93,7 @@ class MemoryWorker:
     :param warn: callback for warnings.
     :param publish: callback for each sketch change; it runs before a new memory's `done`.
     :param failed: callback for an error that stops the thread.
+    :param disk: gives the memories their budget.
     """
 
     def __init__(
@@ -101,7 +103,9 @@ class MemoryWorker:
         warn: Callable[[str], object],
         publish: Callable[[SketchChange], object],
         failed: Callable[[Exception], object],
+        disk: RobotDisk | None = None,
     ) -> None:
+        self._disk = disk
         self._path = folder / FILE
         self._settings = settings
         self._warn = warn
@@ -199,7 +203,7 @@ class MemoryWorker:
         def opened() -> MemoryStore:
             return MemoryStore(
                 *(self._path, settings.rules, embedder, settings.model, settings.count_max),
-                *(settings.peers, settings.bytes_max),
+                *(settings.peers, settings.bytes_max, self._disk),
             )
 
         try:
