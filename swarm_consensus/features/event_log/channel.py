@@ -77,6 +77,7 @@ class ReadStart(IntEnum):
     OFFSET = 1
     TIME = 2
     END = 3
+    CROSSING = 4
 
 
 @value

@@ -138,13 +138,13 @@ class EventLogReader:
         """Return the last `count` records before an offset, a time of writing, or else the end."""
         start = await self._start(robot, stream)
         if offset is None:
-            offset, _ = await self._seek(robot, stream, time_s)
+            offset, _ = await self.seek(robot, stream, time_s)
         return await self._span(robot, stream, start, offset - count, offset)
 
     async def around(self, robot: str, stream: str, time_s: float, count: int) -> RecordSpan:
         """Return about `count` records up to a time, and a few that follow it."""
         start = await self._start(robot, stream)
-        middle, end = await self._seek(robot, stream, time_s + WRITE_DELAY_S)
+        middle, end = await self.seek(robot, stream, time_s + WRITE_DELAY_S)
         return await self._span(robot, stream, start, middle - count, min(middle + FOLLOWING, end))
 
     async def oldest(self, robot: str, stream: str) -> tuple[int, float | None]:
@@ -152,11 +152,40 @@ class EventLogReader:
         start = await self._start(robot, stream)
         return start.offset, start.time_s
 
-    async def _seek(self, robot: str, stream: str, time_s: float | None) -> tuple[int, int]:
-        """Return the offset of the first record written at or after a time, and the end."""
-        begin = {'new': True} if time_s is None else {'since': max(time_s, 0.0)}
-        page = await self.read(robot, stream, count_max=1, **begin)
-        return page.records[0].offset if page.records else page.end, page.end
+    async def later_ranges(self, robot: str, stream: str, time_s: float) -> tuple[list[range], int]:
+        """
+        Return the ranges of offsets that were written at or after a time, and the end.
+
+        There are several if the robot's clock was wrong.
+        """
+        time_s = max(time_s, 0.0)
+        limits: list[int] = []
+        page = await self.read(robot, stream, count_max=1, since=time_s)
+        while page.records:
+            limits.append(page.records[0].offset)
+            page = await self.read(robot, stream, count_max=1, offset=limits[-1], crossing=time_s)
+        return list(map(range, limits[::2], [*limits[1::2], page.end])), page.end
+
+    async def seek(self, robot: str, stream: str, time_s: float | None) -> tuple[int, int]:
+        """Return the offset at which the stream passes a time of writing, and the end."""
+        if time_s is None:
+            end = (await self.read(robot, stream, count_max=1, new=True)).end
+            return end, end
+        ranges, end = await self.later_ranges(robot, stream, time_s)
+        offsets = [each.start for each in ranges]
+        if not ranges or ranges[-1].stop < end:
+            offsets.append(end)
+        if len(offsets) == 1:
+            return offsets[0], end
+        # A wrong clock passes the time too, but with a leap.
+        leaps = [(await self._leap_s(robot, stream, each, time_s), each) for each in offsets]
+        return min(leaps)[1], end
+
+    async def _leap_s(self, robot: str, stream: str, offset: int, time_s: float) -> float:
+        """Return how far the records on both sides of an offset are from a time, in sum."""
+        page = await self.read(robot, stream, count_max=2, offset=max(0, offset - 1))
+        sides = [each for each in page.records if each.offset <= offset]
+        return float(sum(abs(each.time_ns * 1e-9 - time_s) for each in sides))
 
     async def _start(self, robot: str, stream: str) -> _Start:
         start, now_s = self._starts.get((robot, stream)), time.monotonic()

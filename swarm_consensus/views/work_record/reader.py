@@ -70,7 +70,7 @@ class WorkRecordReader:
         """
         cache = self._bounded_cache()
         unread = _sources(view)
-        spans: dict[RobotStream, StreamSpan] = {}
+        spans: dict[RobotStream, list[StreamSpan]] = {}
         holes = []
         problems: list[str] = []
         entries: dict[MergedEntry, None] = {}
@@ -80,24 +80,25 @@ class WorkRecordReader:
             del unread[:count]
             streams = [self._stream(cache, row) for row in robots]
             reads = (_read_period(each, since_s, until_s, problems) for each in streams)
-            for row, stream, span in zip(
+            for row, stream, found in zip(
                 robots, streams, await asyncio.gather(*reads), strict=True
             ):
-                if span is not None:
-                    spans[stream] = span
-                    holes.append(holes_of(span, is_current=row.has_quorum))
-                    entries |= dict.fromkeys(each.merged for each in span.entries)
+                if found:
+                    spans[stream] = found
+                    holes.append([x for s in found for x in holes_of(s, is_current=row.has_quorum)])
+                    entries |= dict.fromkeys(x.merged for span in found for x in span.entries)
             await _read_related(cache.table, list(spans), entries, problems)
             if len(spans) >= ROBOTS_MIN and not common_gaps(holes) and not _any_late(entries):
                 break
         if not spans:
             raise EventLogError('; '.join(problems[:ROBOTS_MIN]) or NO_ROBOT)
         rows = await _rows(cache.table, entries, since_s, math.inf if until_s is None else until_s)
-        kept_since_s = [x.kept_since_s for x in spans.values() if x.kept_since_s is not None]
+        every = [span for found in spans.values() for span in found]
+        kept_since_s = [x.kept_since_s for x in every if x.kept_since_s is not None]
         return WorkHistory(
             items=rows,
             totals=OrderTotals.of(rows),
-            gaps=[*common_gaps(holes), *restore_gaps(spans.values())],
+            gaps=[*common_gaps(holes), *restore_gaps(every)],
             kept_since=utc(min(kept_since_s)) if kept_since_s else None,
             read_from=[stream.robot for stream in spans],
         )
@@ -161,12 +162,12 @@ def _sources(view: SwarmView) -> list[RobotRow]:
 
 async def _read_period(
     stream: RobotStream, since_s: float, until_s: float | None, problems: list[str]
-) -> StreamSpan | None:
+) -> list[StreamSpan]:
     try:
         return await stream.read_period(since_s, until_s)
     except EventLogError as error:
         problems.append(f'{stream.robot}: {error}')
-        return None
+        return []
 
 
 async def _read_missing(

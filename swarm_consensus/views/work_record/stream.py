@@ -7,6 +7,7 @@ A record never changes, so the stream is read in blocks of offsets, and each blo
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -86,22 +87,40 @@ class RobotStream:
         self._indexes: set[int] = set()
         self._newest_index = -1
 
-    async def read_period(self, since_s: float, until_s: float | None) -> StreamSpan:
-        """Read the records of a period; raise PeriodTooLongError if they are too many."""
+    async def read_period(self, since_s: float, until_s: float | None) -> list[StreamSpan]:
+        """
+        Read the records of a period: one span, or several if the robot's clock was wrong.
+
+        :raises PeriodTooLongError: the records are too many.
+        """
         kept_since_s = await self._read_limits()
-        assert self._start is not None
-        first = await self._seek(since_s)
-        end = self._end if until_s is None else await self._seek(until_s + NOTE_DELAY_S)
-        end = max(first, end)
-        if end - first > PERIOD_RECORDS_MAX:
+        ranges, end = await self._log.later_ranges(self.robot, WORK_RECORD, since_s)
+        if until_s is not None:
+            later, _ = await self._log.later_ranges(self.robot, WORK_RECORD, until_s + NOTE_DELAY_S)
+            ranges = [part for each in ranges for part in _without(each, later)]
+        if not ranges:
+            first, end = await self._log.seek(self.robot, WORK_RECORD, since_s)
+            ranges = [range(first, first)]
+        self._end = max(self._end, end)
+        if (count := sum(map(len, ranges))) > PERIOD_RECORDS_MAX:
             raise PeriodTooLongError(
-                f'the period has {end - first} entries, and the limit is {PERIOD_RECORDS_MAX}; '
+                f'the period has {count} entries, and the limit is {PERIOD_RECORDS_MAX}; '
                 'choose a shorter one'
             )
+        # Another reader may have raised `_end`; an open period has nothing after it.
+        open_end = end if until_s is None else None
+        return [
+            await self._span(each.start, each.stop, each.stop == open_end, kept_since_s)
+            for each in ranges
+        ]
+
+    async def _span(
+        self, first: int, end: int, is_open: bool, kept_since_s: float | None
+    ) -> StreamSpan:
+        assert self._start is not None
         entries = await self._range(first, end)
         before = await self._range(first - 1, first)
-        # Another reader may have raised `_end`; an open period has nothing after it.
-        later = [] if until_s is None else await self._range(end, end + BLOCK_RECORDS)
+        later = [] if is_open else await self._range(end, end + BLOCK_RECORDS)
         after = next((x for x in later if not isinstance(x.merged.entry, StopEntry)), None)
         return StreamSpan(
             entries=entries,
@@ -154,10 +173,6 @@ class RobotStream:
         self._start = page.records[0].offset if page.records else page.end
         return page.records[0].published_ns / SECOND if page.records else None
 
-    async def _seek(self, time_s: float) -> int:
-        page = await self._read(since=max(time_s, 0.0))
-        return int(page.records[0].offset if page.records else page.end)
-
     async def _range(self, first: int, end: int) -> list[StoredEntry]:
         first = max(first, self._start or 0)
         end = min(end, self._end)
@@ -203,3 +218,12 @@ class RobotStream:
         page = await self._log.read(self.robot, WORK_RECORD, count_max=count_max, **begin)
         self._end = max(self._end, page.end)
         return page
+
+
+def _without(offsets: range, others: list[range]) -> Iterator[range]:
+    """Yield the parts of a range that are in none of some sorted ranges."""
+    first = offsets.start
+    for other in (*others, range(offsets.stop, offsets.stop)):
+        if part := range(first, min(other.start, offsets.stop)):
+            yield part
+        first = max(first, other.stop)

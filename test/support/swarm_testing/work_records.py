@@ -104,14 +104,18 @@ class WorkRecords(Observer):
     def order(self, name, index):
         return asyncio.run(self.reader.orders(self.view(), [(name, index)]))[0]
 
-    async def _read(self, robot, _, *, timeout, count_max, offset=None, since=None, new=False):
+    async def _read(
+        self, robot, _, *, timeout, count_max, offset=None, since=None, new=False, crossing=None
+    ):
         if not self._world.up(robot):
             raise EventLogError('no answer')
         self.reads += 1
         if robot in self.refusing:
             return LogPage(Status.REFUSED, 'the role lacks the right read_events')
         stream = self.streams[robot]
-        if since is not None:
+        if crossing is not None:
+            offset = stream.find_crossing(offset, round(crossing * SECOND))
+        elif since is not None:
             offset = stream.find(round(since * SECOND))
         elif offset is None:
             offset = stream.end if new else stream.start

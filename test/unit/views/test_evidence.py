@@ -41,15 +41,19 @@ Logs = dict[tuple[str, str], list[tuple[float, Any]]]
 
 
 def reader_of(logs: Logs) -> EventLogReader:
-    async def read(robot, stream, *, offset=0, since=None, new=False, count_max, timeout):
+    async def read(
+        robot, stream, *, offset=0, since=None, new=False, crossing=None, count_max, timeout
+    ):
         if (robot, stream) not in logs:
             return LogPage(Status.REFUSED, f"there is no stream '{stream}'")
         records = [
             SimpleNamespace(offset=n, published_ns=round(time_s * 1e9), data=b'', value=value)
             for n, (time_s, value) in enumerate(logs[robot, stream])
         ]
-        if new or since is not None:
-            offset = len(records) if new else sum(x.published_ns < since * 1e9 for x in records)
+        if new or crossing is not None:
+            offset = len(records)
+        elif since is not None:
+            offset = sum(x.published_ns < since * 1e9 for x in records)
         page = records[offset : offset + count_max]
         return LogPage(Status.DECIDED, '', tuple(page), offset + len(page), len(records))
 

@@ -239,6 +239,7 @@ class EventLog(ClientMethods):
         offset: int | None = None,
         since: float | None = None,
         new: bool = False,
+        crossing: float | None = None,
         count_max: int = 1000,
         wait: float = 0.0,
         timeout: float = 5.0,
@@ -246,11 +247,13 @@ class EventLog(ClientMethods):
         """
         Read a page of a stream; see `swarm.log` for the start position.
 
+        :param crossing: start with the first record after `offset` that was written on the other
+            side of this time, s since 1970. After a wrong clock, times are not in order.
         :param count_max: maximum number of records, up to 10000; a page is also limited to 1 MB.
         :param wait: time to wait for a record if none is available, s.
         :returns: the `LogPage`.
         """
-        request = _read_request(stream, offset, since, new, count_max, wait)
+        request = _read_request(stream, offset, since, new, count_max, wait, crossing)
         return self._read(
             request, _page_from, lambda why: LogPage(Status.UNKNOWN, why), timeout + wait
         )
@@ -352,12 +355,22 @@ def _encoded(data: Data) -> tuple[bytes, str, str]:
 
 
 def _read_request(
-    stream: str, offset: int | None, since: float | None, new: bool, count_max: int, wait: float
+    stream: str,
+    offset: int | None,
+    since: float | None,
+    new: bool,
+    count_max: int,
+    wait: float,
+    crossing: float | None = None,
 ) -> ReadRecordsRequest:
     if not stream:
         raise ValueError('the name of the stream is empty; list() returns all streams')
     begin, time_ns = ReadStart.END if new else ReadStart.OLDEST, 0
-    if offset is not None:
+    if crossing is not None:
+        if offset is None:
+            raise ValueError('give `offset` together with `crossing`')
+        begin, time_ns = ReadStart.CROSSING, seconds_to_ns(crossing)
+    elif offset is not None:
         begin = ReadStart.OFFSET
     elif since is not None:
         begin, time_ns = ReadStart.TIME, seconds_to_ns(since)

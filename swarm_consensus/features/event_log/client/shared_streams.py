@@ -107,15 +107,24 @@ class SharedStream:
 
     async def find(self, head: Epoch, since: float) -> int:
         """Return the offset of the first record written at or after `since`."""
-        found = head.end
-        while found:
-            epoch = await self.epochs.at(found - 1, head)
-            page = await self._read(epoch, None, since, 1)
+        found = end = head.end
+        older = 0
+        # One epoch that begins before `since` may have had a wrong clock, so look for a second.
+        while end and older < 2:
+            epoch = await self.epochs.at(end - 1, head)
+            try:
+                page = await self._read(epoch, None, since, 1)
+            except NoAnswerError:
+                if not older:
+                    raise
+                # The loss of an earlier leader must not block reads of later times.
+                break
             first = page.records[0].offset - epoch.shift if page.records else epoch.end
-            if first > epoch.first:
-                return min(first, epoch.end)
-            found = epoch.first
-        return 0
+            if first < epoch.end:
+                found = max(first, epoch.first)
+            older += first > epoch.first
+            end = epoch.first
+        return found
 
     async def _read(
         self, epoch: Epoch, offset: int | None, since: float | None, count_max: int

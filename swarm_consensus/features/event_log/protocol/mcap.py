@@ -7,7 +7,7 @@ length of its content, and the content.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import IntEnum
 import struct
 import zlib
@@ -52,6 +52,7 @@ _DEFINITION = struct.Struct('<HH')
 _SUMMARY_OFFSET = struct.Struct('<BQQ')
 _PLACE = struct.Struct('<QQ')
 _FOOTER = struct.Struct('<BQQQ')
+_TAIL_BYTES = _FOOTER.size + _LENGTH.size + len(MAGIC)
 
 
 def record(opcode: Opcode, content: bytes) -> bytes:
@@ -202,18 +203,29 @@ def ending(summary: Iterable[tuple[Opcode, bytes]], at: int) -> bytes:
     return data_end() + body + footer + _LENGTH.pack(checksum) + MAGIC
 
 
+def read_summary(read: Callable[[int, int], bytes], size: int) -> bytes:
+    """
+    Return a file's index, or b'' if it is missing or corrupt.
+
+    :param read: returns some bytes of the file, given their position and number.
+    """
+    at = size - _TAIL_BYTES
+    tail = read(at, _TAIL_BYTES) if at >= 0 else b''
+    if len(tail) < _TAIL_BYTES or not tail.endswith(MAGIC):
+        return b''
+    opcode, _, start, _ = _FOOTER.unpack_from(tail)
+    (checksum,) = _LENGTH.unpack_from(tail, _FOOTER.size)
+    if opcode != Opcode.FOOTER or not 0 < start <= at:
+        return b''
+    summary = read(start, at - start)
+    return summary if zlib.crc32(tail[: _FOOTER.size], zlib.crc32(summary)) == checksum else b''
+
+
 def summary_of(data: bytes) -> tuple[int, int] | None:
     """Return the start and end of a file's index, or None if it is missing or corrupt."""
-    at = len(data) - len(MAGIC) - _LENGTH.size - _FOOTER.size
-    if at < 0 or not data.endswith(MAGIC):
-        return None
-    opcode, _, start, _ = _FOOTER.unpack_from(data, at)
-    (checksum,) = _LENGTH.unpack_from(data, at + _FOOTER.size)
-    if opcode != Opcode.FOOTER or not 0 < start <= at:
-        return None
-    if zlib.crc32(memoryview(data)[start : at + _FOOTER.size]) != checksum:
-        return None
-    return start, at
+    summary = read_summary(lambda at, size: data[at : at + size], len(data))
+    end = len(data) - _TAIL_BYTES
+    return (end - len(summary), end) if summary else None
 
 
 # The shortest trailer, without an index.

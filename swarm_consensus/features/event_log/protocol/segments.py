@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from array import array
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 import struct
 import zlib
@@ -147,8 +147,10 @@ class Contents:
     :param first: first offset of the segment.
     :param at: file position of the first chunk.
     :ivar at: file positions of the chunks.
-    :ivar first: first offset of each chunk; `latest_ns` has the newest timestamp up to each chunk's
-        end.
+    :ivar first: first offset of each chunk.
+    :ivar earliest_ns: oldest timestamp of each chunk, and `latest_ns` the newest. A clock can be
+        wrong, so they are not sorted.
+    :ivar newest_ns: newest timestamp of all records; 0 if there are none.
     :ivar end: file position after the last chunk.
     :ivar next: offset after the last record.
     :ivar gaps: corrupt ranges, excluding losses at the end of the file.
@@ -158,7 +160,9 @@ class Contents:
     def __init__(self, first: int, at: int) -> None:
         self.at = array('Q')
         self.first = array('Q')
+        self.earliest_ns = array('Q')
         self.latest_ns = array('Q')
+        self.newest_ns = 0
         self.channels: dict[int, Channel] = {}
         self.gaps: list[Gap] = []
         self.end = at
@@ -170,13 +174,10 @@ class Contents:
         """Append a chunk to the index."""
         self.at.append(chunk.at)
         self.first.append(chunk.first)
-        self.latest_ns.append(max(chunk.latest_ns, self.newest_ns))
+        self.earliest_ns.append(chunk.earliest_ns)
+        self.latest_ns.append(chunk.latest_ns)
+        self.newest_ns = max(self.newest_ns, chunk.latest_ns)
         self.end, self.next, self.epoch = chunk.end, chunk.last + 1, chunk.epoch
-
-    @property
-    def newest_ns(self) -> int:
-        """Return the newest record timestamp, or 0 if there are no records."""
-        return self.latest_ns[-1] if self.latest_ns else 0
 
 
 def contents_of(data: bytes, first: int, compacted: bool) -> Contents:
@@ -245,6 +246,23 @@ def count_of(data: bytes) -> int:
     return -1
 
 
+def earliest_of(read: Callable[[int, int], bytes], size: int) -> int | None:
+    """
+    Return the oldest timestamp from a segment's index, or None if it has no intact index.
+
+    :param read: returns some bytes of the file, given their position and number.
+    """
+    summary = mcap.read_summary(read, size)
+    at = 0
+    while at + mcap.PREFIX.size + _STATISTICS.size <= len(summary):
+        opcode, length = mcap.PREFIX.unpack_from(summary, at)
+        at += mcap.PREFIX.size
+        if opcode == Opcode.STATISTICS:
+            return int(_STATISTICS.unpack_from(summary, at)[6])
+        at += length
+    return None
+
+
 def index(data: bytes, contents: Contents) -> bytes:
     """
     Return the indexed trailer for a full segment.
@@ -253,13 +271,12 @@ def index(data: bytes, contents: Contents) -> bytes:
     """
     counts: Counter[int] = Counter()
     indexes = []
-    earliest_ns = total = 0
+    total = 0
     for at in contents.at:
         chunk = chunks.chunk_at(data, at, at)
         if chunk is None:
             continue  # corrupted since the scan
         length = mcap.PREFIX.size + mcap.PREFIX.unpack_from(data, at)[1]
-        earliest_ns = min(earliest_ns or chunk.earliest_ns, chunk.earliest_ns)
         places = []
         for number, place, count in chunks.message_indexes(data, chunk):
             counts[number] += count
@@ -272,6 +289,7 @@ def index(data: bytes, contents: Contents) -> bytes:
         rest = _INDEX_END.pack(chunk.size - length, 0, size, size)
         indexes.append(mcap.record(Opcode.CHUNK_INDEX, b''.join([head, *places, rest])))
     channels = contents.channels
+    earliest_ns = min(contents.earliest_ns, default=0)
     statistics = _STATISTICS.pack(
         *(total, len(channels)),
         *(len(channels), 0, 1, len(indexes), earliest_ns, contents.newest_ns),

@@ -6,11 +6,12 @@ Each file is scanned and its checksums are verified on the first read.
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_right
 from collections import OrderedDict
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 import errno
+from functools import partial
 
 from swarm_consensus.core.storage.files import Files
 from swarm_consensus.features.event_log.protocol import chunks, segments
@@ -42,13 +43,14 @@ class StoredSegment:
     :ivar size: file size in bytes.
     """
 
-    __slots__ = ('first', 'name', 'origin', 'size')
+    __slots__ = ('earliest_ns', 'first', 'name', 'origin', 'size')
 
     def __init__(self, name: str, first: int, size: int) -> None:
         self.name = name
         self.first = first
         self.size = size
         self.origin: Origin | None = None
+        self.earliest_ns: int | None = None
 
 
 @contextmanager
@@ -169,14 +171,34 @@ class StreamReader:
 
         :raises StreamError: a file cannot be read now.
         """
-        for place, segment in enumerate(self._segments):
-            if self._newest(place) < time_ns:
+        return self._search(self.start, time_ns, is_later=True)
+
+    def find_crossing(self, offset: int, time_ns: int) -> int:
+        """
+        Return the next offset after one at which the times of writing cross a time, or else `end`.
+
+        They cross it more than once if the clock was wrong.
+
+        :raises NoSuchOffsetError: no record has ever had the offset.
+        :raises StreamError: a file cannot be read now.
+        """
+        for record in self.read(offset, 1).records:
+            return self._search(record.offset, time_ns, is_later=record.time_ns < time_ns)
+        return self.end
+
+    def _search(self, offset: int, time_ns: int, *, is_later: bool) -> int:
+        """Return the first offset from one on that was written from a time on, or before it."""
+        for place in range(max(0, self._place_of(offset)), len(self._segments)):
+            if ((self._newest if is_later else self._earliest)(place) >= time_ns) != is_later:
                 continue
+            segment = self._segments[place]
             contents = self._contents_of(segment)
-            chunk = bisect_left(contents.latest_ns, time_ns)
-            for record in self._records(segment, contents, chunk, 0):
-                if record.time_ns >= time_ns:
-                    return record.offset
+            times_ns = contents.latest_ns if is_later else contents.earliest_ns
+            for chunk in range(max(0, bisect_right(contents.first, offset) - 1), len(times_ns)):
+                if (times_ns[chunk] >= time_ns) == is_later:
+                    for record in self._records(segment, contents, chunk, offset):
+                        if (record.time_ns >= time_ns) == is_later:
+                            return record.offset
         return self.end
 
     # -- replication -------------------------------------------------------------------------------
@@ -325,6 +347,28 @@ class StreamReader:
             if known:
                 return known
         return self._contents_of(self._segments[place]).newest_ns
+
+    def _earliest(self, place: int) -> int:
+        """Return the oldest timestamp in a segment; of a full one, only the index is read."""
+        segment = self._segments[place]
+        if segment.earliest_ns is None and place + 1 < len(self._segments):
+            segment.earliest_ns = segments.earliest_of(partial(self._read, segment), segment.size)
+        if segment.earliest_ns is None:
+            return min(self._contents_of(segment).earliest_ns, default=0)
+        return segment.earliest_ns
+
+    def _last_write(self, place: int, now_ns: int) -> int:
+        """Return the time from which a segment's age counts; dates after `now_ns` are wrong."""
+        if (newest_ns := self._newest(place)) <= now_ns:
+            return newest_ns
+        last_ns = 0
+        for segment in self._segments[place:]:
+            times_ns = self._contents_of(segment).latest_ns
+            last_ns = max([last_ns, *(time_ns for time_ns in times_ns if time_ns <= now_ns)])
+            # Otherwise only the next segment shows how old the last records are.
+            if times_ns and times_ns[-1] <= now_ns:
+                return last_ns
+        return now_ns
 
     def _contents_of(self, segment: StoredSegment) -> Contents:
         """Return the table of contents of a segment."""

@@ -101,6 +101,7 @@ class Stream(StreamReader):
 
     :param name: stream name, stored in the files for display.
     :param profile: MCAP profile; 'ros2' if all records are ROS messages.
+    :param claim: `DiskBudget.claim`, called before records are written.
     :raises StreamFullError: the disk is full.
     :raises StreamError: the stream is unusable; the message says why.
     :ivar notices: problems found while opening the stream.
@@ -108,11 +109,17 @@ class Stream(StreamReader):
     """
 
     def __init__(
-        self, files: Files, name: str, settings: StreamSettings, profile: str = ''
+        self,
+        files: Files,
+        name: str,
+        settings: StreamSettings,
+        profile: str = '',
+        claim: Callable[[int], object] = lambda size_bytes: None,
     ) -> None:
         super().__init__(files)
         self._name = name
         self._profile = profile
+        self._claim = claim
         self.settings = settings
         self.notices: list[str] = []
         self.failed = ''
@@ -313,6 +320,10 @@ class Stream(StreamReader):
         data = chunks.encode(records, at, self._epoch, numbers, new, runs, span)
         # A copy of the chunk could not repeat the removal of an index that follows.
         may_defer = self._has_synced and active.size == at + len(END)
+        try:
+            self._claim(len(data))
+        except OSError as error:
+            raise self._error('nothing was written', error) from error
         data += END
         self._put(active, at, data, defer if may_defer else None)
         chunk = chunks.chunk_at(data, 0, at)
@@ -444,9 +455,9 @@ class Stream(StreamReader):
         if not age_ns or not self._segments or self.failed:
             return
         oldest_ns = now_ns - age_ns
-        if 0 < self._contents_of(self._segments[-1]).newest_ns < oldest_ns:
+        if 0 < self._last_write(len(self._segments) - 1, now_ns) < oldest_ns:
             self._begin_segment()
-        while len(self._segments) > 1 and self._newest(0) < oldest_ns:
+        while len(self._segments) > 1 and self._last_write(0, now_ns) < oldest_ns:
             self._remove_first()
 
     def _shrink(self) -> None:

@@ -39,12 +39,17 @@ class Logs:
         data = json.dumps(fields).encode()
         kept.append(LogRecord(len(kept), time_ns + 10**9, time_ns, data, '', '', 'json', ''))
 
-    async def read(self, robot, stream, *, count_max, timeout, offset=0, since=None, new=False):
+    async def read(
+        self, robot, stream, *, count_max, timeout, offset=0, since=None, new=False, crossing=None
+    ):
         if robot in self.refusals:
             return LogPage(Status.REFUSED, self.refusals[robot])
         kept = self.streams[robot, stream]
         if since is not None:
-            offset = sum(each.time_ns < since * 1e9 for each in kept)
+            offset = next((x.offset for x in kept if x.time_ns >= since * 1e9), len(kept))
+        elif crossing is not None:
+            sides = [each.time_ns >= crossing * 1e9 for each in kept[offset:]]
+            offset += [*sides, not sides[0]].index(not sides[0])
         offset = len(kept) if new else max(offset, min(self.start, len(kept)))
         found = [each for each in kept[offset:] if each.offset not in self.damaged][:count_max]
         end = found[-1].offset + 1 if len(found) == count_max else len(kept)
@@ -272,3 +277,14 @@ def test_cache_is_bounded_and_invalidated_when_the_disk_is_replaced(logs, monkey
 def test_enum_names_match_the_message_constants(message, names):
     assert [records.name_of(getattr(message, name), names) for name in names] == list(names)
     assert records.name_of(99, names) == '99'
+
+
+@pytest.mark.parametrize('wrong_s', [1.0, 1e6])
+@pytest.mark.parametrize('wrong', [0, 2, 6, 9])
+def test_wrong_date_does_not_mislead_a_search_by_time(wrong, wrong_s):
+    logs = Logs()
+    for number in range(10):
+        logs.add('stops', wrong_s if number == wrong else 1000.0 + 10 * number)
+    for time_s, last in ((1045.0, 4), (1075.0, 7)):
+        span = asyncio.run(logs.reader.before('a', 'stops', time_s=time_s, count=1))
+        assert [each.offset for each in span.records] == [last]

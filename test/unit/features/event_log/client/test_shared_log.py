@@ -223,6 +223,18 @@ def test_read_by_offset_time_or_end_works_after_leader_loss():
     run(play())
 
 
+def test_new_leader_with_a_late_clock_hides_no_earlier_record():
+    async def play():
+        swarm = Swarm()
+        log = swarm.client()
+        for now_s, dead in ((10, set()), (20, set()), (1, {'a'}), (30, {'a'})):
+            swarm.now_s, swarm.dead = now_s, dead
+            assert (await log.append('notes', 'x', timeout=0.0)).done
+        assert [x.offset for x in await all_of(log, since=15)] == [1, 2, 3]
+
+    run(play())
+
+
 def test_read_reports_missing_records_and_serves_the_rest():
     async def play():
         swarm = Swarm()

@@ -25,6 +25,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     RecordAppend,
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
+from swarm_consensus.features.event_log.store.age_clock import HOLD_NS, AgeClock
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, RefusedError
 from swarm_consensus.features.event_log.store.reading import StreamReader
 from swarm_consensus.features.event_log.store.stream import Stream
@@ -243,3 +244,40 @@ def test_cached_newest_batch_equals_batch_on_disk(disk: FragileFolder) -> None:
         add(stream, 'a' * number, 'b', key='key', producer='robot', number=number)
         assert stream.batch(offset, 1) == StreamReader(disk).batch(offset, 1) is not None
     assert stream.start > 0
+
+
+@pytest.mark.parametrize('size', [1, 400, 1_000])
+def test_each_crossing_of_a_time_is_found_after_a_wrong_clock(
+    disk: FragileFolder, size: int
+) -> None:
+    stream = opened(disk, bytes_max=24_000)
+    for second in (10, 900, 20, 30, 40, 1, 2, 50, 60, 70):
+        add(stream, 'x' * size, now_s=second)
+    for again in (stream, opened(disk)):
+        assert again.find(35 * SECOND) == 1
+        found = [again.find_crossing(offset, 35 * SECOND) for offset in (0, 1, 2, 4, 5, 7, 10)]
+        assert found == [1, 2, 4, 5, 7, 10, 10]
+
+
+@pytest.mark.parametrize('wrong_s', [1, 10**6])
+@pytest.mark.parametrize('wrong', range(4))
+def test_wrong_date_neither_stops_nor_hastens_expiry(
+    disk: FragileFolder, wrong: int, wrong_s: int
+) -> None:
+    stream = opened(disk, bytes_max=24_000, age_max_ns=100 * SECOND)
+    for number in range(12):
+        add(stream, 'x' * 900, now_s=wrong_s if number == wrong else 1_000 + 10 * number)
+    stream.retain(1_099 * SECOND)
+    assert stream.start == 0
+    stream.retain(1_195 * SECOND)
+    assert 6 <= stream.start <= 10
+    stream.retain(2_000 * SECOND)
+    assert stream.start == 12
+
+
+def test_records_do_not_expire_by_a_brief_leap_of_the_clock() -> None:
+    clock, leap_ns = AgeClock(SECOND, 0), 10**7 * SECOND
+    assert clock.time_ns(leap_ns + 2 * SECOND, SECOND) == 2 * SECOND
+    assert clock.time_ns(3 * SECOND, 2 * SECOND) == 3 * SECOND
+    assert clock.time_ns(leap_ns + SECOND + HOLD_NS, HOLD_NS) == SECOND + HOLD_NS
+    assert clock.time_ns(leap_ns + 2 * HOLD_NS, 2 * HOLD_NS) == leap_ns + 2 * HOLD_NS

@@ -217,6 +217,23 @@ def test_one_wrong_clock_changes_no_time_and_no_period(site_of, ahead_s):
     assert site.orders(ordered_s + ahead_s - 60, ordered_s + ahead_s + 60)[0] == {}
 
 
+@pytest.mark.parametrize('wrong_s', [400 * 24 * HOUR_S, -400 * 24 * HOUR_S])
+def test_wrong_date_of_all_clocks_hides_no_other_entry(site_of, wrong_s, monkeypatch):
+    site = site_of(1)
+    times_s = {}
+    for name in ('a', 'misdated', 'b', 'c', 'd', 'e'):
+        site.record.ahead_s['r1'] = int(wrong_s) if name == 'misdated' else 0
+        times_s[name] = site.add(name) + site.record.ahead_s['r1']
+        site.swarm.run(15)
+    assert set(site.orders(times_s['a'] - 1, times_s['c'] + 1)[0]) == {'a', 'b', 'c'}
+    # The entries since the wrong date do not count as part of a later period.
+    monkeypatch.setattr(stream, 'PERIOD_RECORDS_MAX', 3)
+    assert 'e' in site.orders(times_s['e'] - 1)[0]
+    for name, time_s in times_s.items():
+        rows, reasons = site.orders(time_s - 1, time_s + 1)
+        assert set(rows) == {name} and not reasons
+
+
 def test_expired_entries_are_a_gap_only_in_periods_that_reach_them(site_of):
     site = site_of(1, settings=StreamSettings(bytes_max=40_000))
     for number in range(150):
