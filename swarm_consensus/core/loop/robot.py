@@ -68,12 +68,13 @@ class RobotRuntime:
 
         # 1. Advance the timers.
         now_ns = parts.clock.now_ns()
-        if pause_ns := core.members.begin_step(now_ns):
-            outputs.append(pause_notice('this robot', pause_ns))
         parts.allowances.begin_step(now_ns, core.raft.leader)
         core.sender.begin_step(now_ns)
         earlier_notice = core.sender.commit_notice
         time_passed = parts.timer.advance(now_ns)
+        if time_passed and (pause_ns := core.members.pauses.on_step(now_ns)):
+            core.members.excuse_silence(pause_ns)
+            outputs.append(pause_notice('this robot', pause_ns))
         ticked = time_passed and not (inputs and parts.timer.can_skip_tick(now_ns))
 
         # 2. Receive. Frames for other robots, and most evidence, need no further work.

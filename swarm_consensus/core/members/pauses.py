@@ -31,7 +31,7 @@ class OwnPauses:
 
     :param timeout_ns: a longer gap is a pause, since the peers notice it.
     :param boot_ns: when the robot has started.
-    :ivar step_ns: when the newest step began.
+    :ivar step_ns: when the newest step began in which a tick had passed.
     """
 
     def __init__(self, timeout_ns: int, boot_ns: int) -> None:

@@ -86,11 +86,9 @@ class PeerTracker:
         """Return whether no frame from the swarm arrived within the peer timeout."""
         return now_ns - self._contact_ns > self._config.peer_timeout_ns
 
-    def begin_step(self, now_ns: int) -> int:
-        """Return the length of a pause that has just ended, or 0; it is no silence of the swarm."""
-        pause_ns = self.pauses.on_step(now_ns)
+    def excuse_silence(self, pause_ns: int) -> None:
+        """Do not count a pause of this robot as a silence of the swarm."""
         self._contact_ns += pause_ns
-        return pause_ns
 
     def waits_for_disk(self, now_ns: int) -> bool:
         """Return whether this robot has become isolated while its step waits for a write."""
