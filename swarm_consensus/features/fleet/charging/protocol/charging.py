@@ -120,9 +120,11 @@ class Charging:
         self._ways = ChargerWays(site, dock_m)
         board = ChargerBoard(robot, self._ways.chargers, store)
         self.queue = ChargerQueue(board, round(settings.charge_timeout * SECOND))
-        self.presumption = self.dock and DockPresumption(
-            self._ways.chargers, board, gauge=gauge, dock=self.dock, dock_m=dock_m
-        )
+        self.presumption: DockPresumption | None = None
+        if self.dock is not None:
+            self.presumption = DockPresumption(
+                self._ways.chargers, board, gauge=gauge, dock=self.dock, dock_m=dock_m
+            )
         self.errand: Errand | None = None
         self.unreached: dict[str, str] = {}
         self._need = ChargeNeed(gauge)

@@ -194,7 +194,8 @@ class NavWorker(ManagedNode):
         self._entities.append(lambda: self.destroy_publisher(self._gate))
         self._odometry_pose = self.create_publisher(PoseStamped, 'odometry_pose', 1)
         self._entities.append(lambda: self.destroy_publisher(self._odometry_pose))
-        timeout_ns = round(self._settings.values['sensor_timeout'] * SECOND)
+        values: Mapping[str, Any] = self._settings.values
+        timeout_ns = round(values['sensor_timeout'] * SECOND)
         self._scan = ScanWatch(self, group, self._now_ns, timeout_ns)
         self._entities.append(self._scan.destroy)
         battery = self.create_subscription(
@@ -327,8 +328,8 @@ class NavWorker(ManagedNode):
         """Give route_driver the pose at a dock, since it may have started without one."""
         at = self._core.located
         if self._localization.by_odometry and not isinstance(at, str):
-            pose = stamped_pose(self._settings.values['map_frame'], (at.x_m, at.y_m, 0.0), at.yaw)
-            self._odometry_pose.publish(pose)
+            frame = str(self._settings.values['map_frame'])
+            self._odometry_pose.publish(stamped_pose(frame, (at.x_m, at.y_m, 0.0), at.yaw))
 
     def _publish_gate_hold(self) -> None:
         """Close the gate, renew the hold, or release it."""
