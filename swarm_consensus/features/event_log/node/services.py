@@ -78,6 +78,7 @@ class StreamServices(NodePart):
         super().__init__(context)
         self._config = context.config
         self._failed = context.failed
+        self._disk = context.disk
         self._settings = stream_settings(context.values)
         self._folder: Path | None = None
         self._store: StreamStore | None = None
@@ -253,6 +254,7 @@ class StreamServices(NodePart):
                     warn=self._node.get_logger().warning,
                     failed=self._failed,
                     send=self._put,
+                    disk=self._disk,
                 )
                 for name, topic in self._played.items():
                     speed = self._settings[name].play_speed

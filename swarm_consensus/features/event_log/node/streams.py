@@ -19,6 +19,7 @@ from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.ros.definitions import type_name
+from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.features.event_log.channel import (
     AppendRecordsResponse,
     ListedStream,
@@ -177,6 +178,7 @@ class StreamStore:
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
         send: Callable[[StreamLetters], object],
+        disk: RobotDisk | None = None,
     ) -> None:
         self._topics = topics
         self._failed = failed
@@ -199,6 +201,7 @@ class StreamStore:
             failed,
             self._copying(config, incarnation) if config.of(EventLogSettings).copies else None,
             lambda letters: send(StreamLetters(letters, any(map(self._is_awaited, letters)))),
+            disk,
         )
 
     def _copying(self, config: RuntimeConfig, incarnation: int) -> MakeCopies:
@@ -386,6 +389,7 @@ def _begin(request: ReadRecordsRequest) -> Callable[[Stream], int] | None:
         ReadStart.OLDEST: lambda stream: stream.start,
         ReadStart.OFFSET: lambda _: request.offset,
         ReadStart.TIME: lambda stream: stream.find(request.time_ns),
+        ReadStart.CROSSING: lambda stream: stream.find_crossing(request.offset, request.time_ns),
         ReadStart.END: lambda stream: stream.end,
     }
     return starts.get(request.begin)

@@ -13,6 +13,7 @@ import shutil
 from typing import Protocol
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.budget import DiskBudget
 from swarm_consensus.core.storage.errors import StorageError
 from swarm_consensus.core.storage.files import Files, Folder
 from swarm_consensus.core.storage.folder import (
@@ -24,6 +25,7 @@ from swarm_consensus.core.storage.folder import (
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store.errors import StreamError
+from swarm_consensus.features.event_log.store.limits import fitted
 from swarm_consensus.features.event_log.store.migrations import migrate
 from swarm_consensus.features.event_log.store.stream import Stream
 
@@ -179,6 +181,7 @@ class StreamBook:
     :param settings: settings by stream name; they also apply to copies with the same name.
     :param profile: MCAP profile by stream name, for streams that have one.
     :param warn: callback for warnings.
+    :param budget: of all streams; None for a shelf that is not on a disk.
     """
 
     def __init__(
@@ -188,10 +191,12 @@ class StreamBook:
         settings: Mapping[str, StreamSettings],
         profile: Mapping[str, str],
         warn: Callable[[str], object],
+        budget: DiskBudget | None = None,
     ) -> None:
         self.shelf = shelf
         self.robot = robot
-        self._settings = settings
+        self._configured = self._settings = settings
+        self._budget = budget
         self._profile = profile
         self._warn = warn
         self._streams: dict[Key, Stream] = {}
@@ -210,13 +215,34 @@ class StreamBook:
         if files is None:
             return None
         name = name_of(key, self.robot)
+        if not self._streams:
+            self._fit_budget()
         settings = self._settings.get(key.stream, StreamSettings())
-        stream = Stream(files, name, settings, self._profile.get(key.stream, ''))
+        stream = Stream(files, name, settings, self._profile.get(key.stream, ''), self._claim)
         for notice in stream.notices:
             self._warn(notice)
         stream.retain(now_ns)
         self._streams[key] = stream
         return stream
+
+    def _claim(self, size_bytes: int) -> None:
+        if self._budget is not None:
+            self._budget.claim(size_bytes)
+
+    def _fit_budget(self) -> None:
+        """Adapt the size limits to the budget, which changes with the free space."""
+        if self._budget is None:
+            return
+        try:
+            used_bytes, bytes_max = self._budget.measure()
+        except OSError as error:
+            self._warn(f'the streams cannot be measured: {error}')
+            return
+        # If another program has filled the disk, writes are refused, and no history is deleted.
+        if used_bytes <= bytes_max:
+            self._settings = fitted(self._configured, bytes_max)
+            for key, stream in self._streams.items():
+                stream.settings = self._settings.get(key.stream, stream.settings)
 
     def is_usable(self, key: Key) -> bool:
         """Return whether a stream is usable; a failed one is reopened on its next use."""
@@ -252,6 +278,7 @@ class StreamBook:
 
     def retain(self, now_ns: int, complain: Callable[[str, str], object]) -> None:
         """Remove expired records; call `complain(stream, message)` on errors."""
+        self._fit_budget()
         for key, stream in self._streams.items():
             try:
                 stream.retain(now_ns)

@@ -19,6 +19,7 @@ from typing import Any
 
 from swarm_consensus.core.base.reasons import UNKNOWN_STREAM
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.storage.budget import DataKind, RobotDisk
 from swarm_consensus.core.storage.turns import Turns, drain_queue, start_thread
 from swarm_consensus.features.event_log.protocol.messages import Letter
 from swarm_consensus.features.event_log.protocol.records import (
@@ -30,6 +31,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     sizes_and_keys,
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
+from swarm_consensus.features.event_log.store.age_clock import AgeClock
 from swarm_consensus.features.event_log.store.book import Folders, Key, StreamBook, key_of, name_of
 from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import (
@@ -149,6 +151,7 @@ class StreamWorker:
     :param failed: callback for an error that stops the thread.
     :param copying: factory for stream replication; None disables it.
     :param send: sends replication messages to other robots.
+    :param disk: gives the streams their budget.
     """
 
     def __init__(
@@ -161,6 +164,7 @@ class StreamWorker:
         failed: Callable[[Exception], object],
         copying: MakeCopies | None = None,
         send: Callable[[tuple[Letter, ...]], object] = lambda letters: None,
+        disk: RobotDisk | None = None,
     ) -> None:
         self.settings = settings
         self._folder = folder
@@ -168,7 +172,9 @@ class StreamWorker:
         self._warn = warn
         self._journal = StreamJournal(folder, warn)
         shelf = Folders(folder, robot, self._journal.recover)
-        self._book = StreamBook(shelf, robot, settings, profile, warn)
+        # The journal has a fixed size, and would take most of a small budget.
+        budget = (disk or RobotDisk()).budget(DataKind.STREAMS, folder, '[!.]*')
+        self._book = StreamBook(shelf, robot, settings, profile, warn, budget)
         self._copying = copying
         self._copies: Copies | None = None
         self._send = send
@@ -181,6 +187,7 @@ class StreamWorker:
         # All robots learn of a decision at the same time; jitter spreads out their writes and
         # copies.
         self._patience_s = random.uniform(0.9 * PATIENCE_S, PATIENCE_S)
+        self._age_clock = AgeClock(time.time_ns(), time.monotonic_ns())
         self._turns = Turns(time.monotonic() + RETAIN_S)
         # One queue, because a read depends on its position among the appends.
         self._requests: deque[_Append | _Question] = deque()
@@ -291,7 +298,7 @@ class StreamWorker:
         def report(key: Key) -> StreamReport:
             name = name_of(key, self._robot)
             try:
-                stream = self._book.opened(key, time.time_ns(), make=False)
+                stream = self._book.opened(key, self._age_time_ns(), make=False)
             except StreamError as error:
                 self._complain(key.stream, str(error))
                 stream = None
@@ -321,6 +328,9 @@ class StreamWorker:
 
     # -- worker thread -----------------------------------------------------------------------------
 
+    def _age_time_ns(self) -> int:
+        return self._age_clock.time_ns(time.time_ns(), time.monotonic_ns())
+
     def _run(self) -> None:
         retain_s = time.monotonic() + RETAIN_S
         waiting: list[_Question] = []
@@ -337,7 +347,7 @@ class StreamWorker:
             waiting = [each for each in waiting if not self._answered(each, now_s, closing)]
             if now_s >= retain_s:
                 retain_s = now_s + RETAIN_S
-                self._book.retain(time.time_ns(), self._complain)
+                self._book.retain(self._age_time_ns(), self._complain)
             due_s = [self._due_s(each) for each in waiting]
             self._turns.wake_by(min([retain_s, copies_due_s, *due_s]))
         self._journal.close()
@@ -468,7 +478,7 @@ class StreamWorker:
                 self._copied.append(_Copying(each, result, end))
 
     def _end(self, name: str) -> int:
-        stream = self._book.opened(Key(self._robot, name), time.time_ns())
+        stream = self._book.opened(Key(self._robot, name), self._age_time_ns())
         assert stream is not None
         return stream.end
 
@@ -477,7 +487,7 @@ class StreamWorker:
     ) -> Sequence[Appended | StreamRefusal]:
         key = Key(self._robot, name)
         try:
-            stream = self._book.opened(key, time.time_ns())
+            stream = self._book.opened(key, self._age_time_ns())
         except StreamError as error:
             # The files may hold an earlier attempt of an append with a producer.
             is_new = not self._folder.joinpath(name).is_dir()
@@ -525,7 +535,7 @@ class StreamWorker:
     def _answer_to(self, question: _Question) -> object:
         key = question.key
         own = key.writer == self._robot
-        stream = self._book.opened(key, time.time_ns(), make=own)
+        stream = self._book.opened(key, self._age_time_ns(), make=own)
         if stream is None:
             holders = () if self._copies is None else self._copies.holders(key)
             there = f'; ask {" or ".join(holders)}' if holders else ''
