@@ -273,8 +273,8 @@ class MemoryServices(NodePart):
         written: YieldingFuture[StoredNote | str] = YieldingFuture()
         worker.add(memory, lambda result: self._requests.call_in_order(written.set_result, result))
         result = await written
-        if isinstance(result, str):
-            response.reason = result
+        if not isinstance(result, StoredNote):
+            response.reason = result or INACTIVE
         else:
             # Sync the sketch so that a subsequent query on another robot finds this memory.
             await self._ask(lambda key: SketchSyncRequest(key, SYNC_NS))
