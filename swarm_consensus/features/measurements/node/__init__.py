@@ -1,0 +1,1 @@
+"""measurement_node and its parts."""
