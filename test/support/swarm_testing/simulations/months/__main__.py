@@ -1,0 +1,66 @@
+"""Runs one seed, prints each problem, and exits with 1 if there is one."""
+
+from __future__ import annotations
+
+from argparse import ArgumentParser
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+import random
+import sys
+
+from swarm_testing.simulations.months.bounds import excesses
+from swarm_testing.simulations.months.limits import lower_limits
+from swarm_testing.simulations.months.sizes import file_sizes, growing, table_sizes
+from swarm_testing.simulations.months.swarm import NightlySwarm
+from swarm_testing.simulations.months.work import DailyWork
+
+
+def problems(root: Path, days: int, seed: int) -> Iterator[str]:
+    """Run the days. The last robot works on the first and the last, and is away in between."""
+    swarm = NightlySwarm(root, seed)
+    crew = swarm.names[:-1]
+    work = DailyWork(swarm, crew)
+    history = defaultdict(list)
+    for day in range(days):
+        is_complete = day in (0, days - 1)
+        swarm.power_on(day, swarm.names if is_complete else crew)
+        work.day = day
+        for job in work.jobs():
+            try:
+                job()
+            except AssertionError as error:
+                yield f'day {day}, {job.__name__}: {error} (clocks: {swarm.clocks.errors_s})'
+        tables = {}
+        for name, robot in swarm.robots.items():
+            too_large = excesses(robot.folder, robot.values, robot.stream_settings)
+            for text in (*robot.warnings, *robot.disk.refusals(), *too_large):
+                yield f'day {day}, {name}: {text}'
+            roots = robot.runtime, robot.streams, robot.memories, robot.files, robot.mapper.sharing
+            tables[name] = table_sizes(roots)
+        swarm.power_off()
+        for name in () if is_complete else crew:
+            history[name].append(tables[name] + file_sizes(swarm.folders[name]))
+    for name, sizes in history.items():
+        for table, daily in growing(sizes).items():
+            yield f'{name}: {table} grows: {daily[:: max(1, days // 16)]}'
+
+
+def main() -> int:
+    parser = ArgumentParser(description=__doc__)
+    parser.add_argument('directory', type=Path, help='an empty directory for the disks')
+    parser.add_argument('--days', type=int, default=100)
+    parser.add_argument('--seed', type=int, default=1)
+    arguments = parser.parse_args()
+    lower_limits()
+    # The stores draw their jitter from the global generator.
+    random.seed(arguments.seed)
+    count = 0
+    for problem in problems(arguments.directory, arguments.days, arguments.seed):
+        print(problem, flush=True)
+        count += 1
+    return 1 if count else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

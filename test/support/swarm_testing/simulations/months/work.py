@@ -1,0 +1,353 @@
+"""One day's use of each feature that stores anything. A job fails with an AssertionError."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+import json
+
+from sensor_msgs.msg import LaserScan
+
+from swarm_consensus.core.base.blobs import chunk_hash, cut
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.decide.beliefs.messages import DecideRequest, DecideResponse
+from swarm_consensus.core.decide.values.types import Status
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.event_log import channel
+from swarm_consensus.features.event_log.client.methods import _page_from
+from swarm_consensus.features.fleet.missions.engine.payload import pack
+from swarm_consensus.features.fleet.missions.messages import MissionRequest, MissionResponse
+from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
+from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission, Signal
+from swarm_consensus.features.fleet.schedules.messages import ScheduleRequest, ScheduleResponse
+from swarm_consensus.features.fleet.schedules.protocol.table import (
+    ScheduleAction,
+    ScheduleTable,
+    UpdateSchedule,
+    utc_text,
+)
+from swarm_consensus.features.fleet.schedules.runtime import ScheduleFeature
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.work_record.messages import FindingsUpdate, RequesterUpdate
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
+from swarm_consensus.features.keyvalue.protocol.operations import Grant, Put
+from swarm_consensus.features.mapping.recall.messages import RecallRequest, RecallResponse
+from swarm_consensus.features.mapping.recall.node.convert import memory_from_request
+from swarm_consensus.features.mapping.recall.protocol.messages import Query
+from swarm_consensus.features.mapping.recall.protocol.steps import Question
+from swarm_consensus.features.mapping.recall.store.stems import word_stems
+from swarm_consensus.features.rollout.messages import ModelChangeRequest, ModelChangeResponse
+from swarm_consensus.features.rollout.protocol.values import PushedFile, PushFile
+from swarm_consensus.features.shared_state import messages as shared
+from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
+from swarm_consensus.features.stop import messages as stop
+from swarm_consensus.features.tuning.messages import TuningRequest, TuningResponse
+from swarm_consensus.features.tuning.protocol import TuningAction
+from swarm_consensus.missions import Mission
+from swarm_consensus.srv import Remember
+from swarm_consensus.views.history.reader import EventLogReader
+from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.work_record.reader import WorkRecordReader
+from swarm_testing.simulations.months.clocks import DAY_S
+from swarm_testing.simulations.months.limits import MODEL_BYTES
+from swarm_testing.simulations.months.swarm import PATIENCE_S, NightlySwarm
+
+TIMEOUT_NS = int(PATIENCE_S * SECOND)
+NOTE = 'the spare fuses are in the blue cabinet'
+PARCELS = 8
+RECORDS = 12
+SCAN_BYTES = 20_000
+
+
+async def fetch(mission: Mission, _: object) -> None:
+    """Run a task and a timer."""
+    await mission.task((2.0, 1.0))
+    await mission.sleep(0.2)
+
+
+async def patrol(mission: Mission, _: object) -> None:
+    """Run for months, as the manual advises."""
+    while not mission.continue_advised:
+        await mission.wait_signal('round')
+        await mission.sleep(0.1)
+    mission.continue_as_new(None)
+
+
+class DailyWork:
+    """The programs and people that use the robots of `crew`."""
+
+    def __init__(self, swarm: NightlySwarm, crew: tuple[str, ...]) -> None:
+        self.day = 0
+        self._swarm = swarm
+        self._crew = crew
+        self._parcels = 0
+        self._was_ahead = False
+        self._begun: dict[str, Callable[[], bool]] = {}
+
+    def jobs(self) -> list[Callable[[], None]]:
+        """Return the jobs of a day: the changes in a random order, and then the reads."""
+        changes = [self.count, self.decide, self.tune, self.lease, self.stream, self.see]
+        changes += [self.push, self.stop, self.order, self.missions]
+        self._swarm.random.shuffle(changes)
+        reads = [self.recall, self.read_record, self.read_count]
+        return [self.elect, *changes, self.finish, self.schedule, *reads]
+
+    # -- requests ----------------------------------------------------------------------------------
+
+    def _any(self) -> str:
+        return self._swarm.random.choice(self._crew)
+
+    def _id(self) -> str:
+        """Return a request id of any class."""
+        digits = f'{self._swarm.random.getrandbits(128):032x}'
+        return self._swarm.random.choice(('~', '', 'order ')) + digits
+
+    @property
+    def _state(self):
+        return self._swarm.robots[self._crew[0]].runtime.state
+
+    def _response(self, key: int, kind: type):
+        swarm = self._swarm
+        swarm.wait(f'a {kind.__name__}', lambda: swarm.virtual.responses(key, kind))
+        response = swarm.virtual.response(key, kind)
+        answer = getattr(response, 'decision', response)
+        assert getattr(answer, 'status', Status.DECIDED) == Status.DECIDED, response
+        return response
+
+    def _ask(self, response: type, request: type, *fields: object, robot: str = ''):
+        key = self._swarm.virtual.request(robot or self._any(), request, *fields)
+        return self._response(key, response)
+
+    def _change(self, response: type, request: type, *operation: object, robot: str = ''):
+        return self._ask(response, request, *operation, self._id(), TIMEOUT_NS, robot=robot)
+
+    def _call(self, robot: str, method: Callable[..., None], request: object):
+        responses = self._swarm.robots[robot].call(method, request)
+        return self._swarm.wait(f'a response to {type(request).__name__}', lambda: responses)[0]
+
+    # -- jobs --------------------------------------------------------------------------------------
+
+    def elect(self) -> None:
+        virtual = self._swarm.virtual
+        self._swarm.run(1.0)
+        self._change(KeyValueResponse, KeyValueRequest, Put('day', b'%d' % self.day))
+        assert virtual.leader
+
+    def count(self) -> None:
+        """Count in the shared state with the ids of the client, and replace a key."""
+        virtual, client = self._swarm.virtual, f'{self._swarm.random.getrandbits(128):032x}'
+        changes = [(x, SharedOperation(Action.INCREMENT, 'parcels', b'', 1)) for x in self._crew]
+        changes *= PARCELS
+        self._parcels += len(changes)
+        changes += [
+            (self._any(), SharedOperation(Action.PUT, f'shift/{self.day}', b'begun')),
+            (self._crew[0], SharedOperation(Action.REMOVE, f'shift/{self.day - 2}')),
+        ]
+        keys = [
+            virtual.request(robot, shared.SharedRequest, change, TIMEOUT_NS, f'~{client}#{number}')
+            for number, (robot, change) in enumerate(changes, 1)
+        ]
+        for key in keys:
+            self._response(key, shared.SharedResponse)
+
+    def read_count(self) -> None:
+        virtual = self._swarm.virtual
+        for robot in self._swarm.robots:
+
+            def has_all(robot: str = robot) -> bool:
+                key = virtual.request(robot, shared.SharedReadRequest, 'parcels')
+                items = self._response(key, shared.SharedReadResponse).items
+                return [item.count for item in items] == [self._parcels]
+
+            self._swarm.wait(f'{robot} counts {self._parcels} parcels', has_all)
+
+    def decide(self) -> None:
+        """Decide new instances at each level."""
+        virtual, keys = self._swarm.virtual, []
+        for name, count in (('sign', 8), ('aisle', 4), ('door', 2)):
+            for subject in (f'{name}/thing_{self.day}_{number}' for number in range(count)):
+                keys.append(virtual.request(self._any(), DecideRequest, subject, 1, TIMEOUT_NS))
+                for robot in self._swarm.robots:
+                    virtual.believe(robot, 0.99, 0.01, subject=subject)
+        for key in keys:
+            self._response(key, DecideResponse)
+
+    def tune(self) -> None:
+        subjects = json.dumps({'sign': {'confidence': 0.7 + self.day % 10 / 100}}).encode()
+        self._change(TuningResponse, TuningRequest, TuningAction.TUNE, subjects)
+
+    def lease(self) -> None:
+        """Leave a key whose lease outlasts the night."""
+        lease = self._change(KeyValueResponse, KeyValueRequest, Grant(30_000)).result.lease
+        self._change(KeyValueResponse, KeyValueRequest, Put(f'holder/{self.day}', b'', lease))
+
+    def stream(self) -> None:
+        """Capture scans, append to two streams, and consume one from its stored position."""
+        for robot in self._crew:
+            streams = self._swarm.robots[robot].streams
+            for _ in range(4):
+                scan = self._swarm.random.randbytes(SCAN_BYTES), self._swarm.clocks.wall_ns(robot)
+                streams.keep_captured('scan', LaserScan, '', [scan])
+            for name in ('orders', 'prices'):
+                keys = tuple(f'item_{number}' for number in range(RECORDS))
+                data = self._swarm.random.randbytes(400 * RECORDS)
+                request = channel.AppendRecordsRequest(
+                    name, data, (400,) * RECORDS, keys, '', '', '', self._id(), 1
+                )
+                response = self._call(robot, streams.append, request)
+                assert response.status == Status.DECIDED, response
+            position = self._state.keyvalue.get(f'log/billing/orders/{robot}')
+            offset = 0 if position is None else int(position.value)
+            request = channel.ReadRecordsRequest('orders', channel.ReadStart.OFFSET, offset)
+            page = self._call(robot, streams.read, request)
+            assert len(page.offsets) == RECORDS and not page.missing, (page.offsets, page.missing)
+            put = Put(f'log/billing/orders/{robot}', b'%d' % page.next)
+            self._change(KeyValueResponse, KeyValueRequest, put)
+
+    def see(self) -> None:
+        """Map crates that stand elsewhere each day."""
+        places = [(self.day % 50 * 1.5, self.day // 50 * 10 + 2.0 * row, 0.0) for row in range(3)]
+        for _ in range(6):
+            for robot in self._swarm.robots.values():
+                robot.see(places)
+            self._swarm.run(0.3)
+        for robot in self._swarm.robots.values():
+            assert len(robot.mapper.objects().identities) == len(places)
+
+    def push(self) -> None:
+        """Push a new model file, and abandon the upload of another."""
+        swarm, robot = self._swarm, self._any()
+        for _ in range(2):
+            blob, chunks = cut(swarm.random.randbytes(MODEL_BYTES))
+            file = PushedFile('signs.onnx', blob)
+            assert swarm.robots[robot].files.prepare_upload(file)
+            for chunk, data in chunks.items():
+                is_leaf = chunk == chunk_hash(data, leaf=True)
+                swarm.robots[robot].files.keep_uploaded(data, is_leaf=is_leaf)
+        push = PushFile('signs', file, 0.0, 600.0)
+        revision = self._change(ModelChangeResponse, ModelChangeRequest, push, robot=robot).revision
+        self._begun['the model is in force'] = lambda: self._all_run(revision)
+
+    def _all_run(self, revision: int) -> bool:
+        assigned = [robot.files.assignments().get('signs') for robot in self._swarm.robots.values()]
+        return all(x and x.current.revision == revision and x.current.path for x in assigned)
+
+    def stop(self) -> None:
+        robot = self._any()
+        stopped = self._ask(stop.StopResponse, stop.StopRequest, True, SECOND // 2, robot=robot)
+        assert stopped.stops
+        self._change(stop.ReleaseResponse, stop.ReleaseRequest, stopped.stops, robot=robot)
+
+    def order(self) -> None:
+        """Order tasks in the name of a person, while a finding comes and goes."""
+        swarm, robot = self._swarm, self._any()
+
+        def report(*findings: Finding) -> None:
+            wall_ms = swarm.clocks.wall_ns(robot) // MILLISECOND
+            swarm.world.put(robot, FindingsUpdate(findings, True, wall_ms))
+
+        report(Finding('disk-slow', 'a write took 2 s', about=f'day {self.day}'))
+        names = [f'order_{self.day}_{number}' for number in range(3)]
+        for name in names:
+            request_id = self._id()
+            swarm.world.put(robot, RequesterUpdate(request_id, 'Kim'))
+            add = AddTask(Task(name, 2.0, 0.0), 3)
+            self._ask(TaskResponse, TaskRequest, add, request_id, TIMEOUT_NS, robot=robot)
+        self._begun['the tasks are done'] = lambda: all(map(self._is_done, names))
+        report()
+
+    def _is_done(self, task: str) -> bool:
+        record = self._state.tasks.record(task)
+        return record is not None and record.status.name == 'DONE'
+
+    def missions(self) -> None:
+        name, nothing = f'fetch_{self.day}', pack(None, 'the input')
+        if self.day == 0:
+            self._change(MissionResponse, MissionRequest, BeginMission('patrol', 'patrol', nothing))
+        self._change(MissionResponse, MissionRequest, BeginMission(name, 'fetch', nothing))
+        for _ in range(2):
+            self._change(MissionResponse, MissionRequest, Signal('patrol', 'round', nothing))
+        self._begun[name] = lambda: self._state.missions.get(name).status is MissionStatus.COMPLETED
+        self._begun['the patrol runs'] = lambda: (
+            not self._state.missions.get('patrol').status.closed
+        )
+
+    def finish(self) -> None:
+        """Wait for the work that runs beside other jobs."""
+        begun, self._begun = self._begun, {}
+        for what, has_ended in begun.items():
+            self._swarm.wait(what, has_ended)
+
+    def schedule(self) -> None:
+        """Wait for an occurrence. If all clocks were ahead, first do what the finding advises."""
+        swarm, errors_s = self._swarm, self._swarm.clocks.errors_s
+        if len(errors_s) > 1:
+            self._was_ahead = min(errors_s.values()) > DAY_S
+            return
+        if self._was_ahead:
+            self._was_ahead = False
+            swarm.wait('the finding schedule-clock', self._reports_clocks)
+            for action in (ScheduleAction.PAUSE, ScheduleAction.RESUME):
+                self._change(ScheduleResponse, ScheduleRequest, UpdateSchedule('round', action))
+        swarm.wait('the schedule starts a task', self._has_started_today)
+
+    def _reports_clocks(self) -> bool:
+        feature = self._swarm.robots[self._crew[0]].runtime.feature(ScheduleFeature)
+        return any(x.code == 'schedule-clock' for x in feature.findings(self._swarm.world.now_ns))
+
+    def _has_started_today(self) -> bool:
+        today = utc_text(self._swarm.clocks.wall_ns() // MILLISECOND).partition('T')[0]
+        return self._state.of(ScheduleTable).rows['round'].last.startswith(f'round@{today}')
+
+    def recall(self) -> None:
+        """Find the note of the first day, and a decision of today."""
+        if self.day == 0:
+            robot = self._crew[0]
+            note = Remember.Request(text=NOTE)
+            memory = memory_from_request(note, self._swarm.clocks.wall_ns(robot))
+            stored = self._call(robot, self._swarm.robots[robot].memories.add, memory)
+            assert not isinstance(stored, str), stored
+            self._swarm.run(1.0)
+        assert NOTE in self._texts(Query('spare fuses')), "the person's note is lost"
+        subject = f'sign/thing_{self.day}_0'
+        assert self._texts(Query(about=(subject,))), f'no memory of {subject}'
+
+    def _texts(self, query: Query) -> list[str]:
+        question = Question(query, (), stems=word_stems(query.text))
+        response = self._ask(RecallResponse, RecallRequest, question, 2 * SECOND)
+        return [each.memory.text for each in response.findings.memories]
+
+    def read_record(self) -> None:
+        """Find today's order in the record of each robot whose clock is right today."""
+        swarm = self._swarm
+        now_s = swarm.clocks.wall_ns() / SECOND
+        for robot in sorted(set(self._crew) - set(swarm.clocks.errors_s)):
+            picture = Picture()
+            picture.tell_status(swarm.virtual.status(robot).status, swarm.world.now_ns)
+            reader = WorkRecordReader(EventLogReader(self._read))
+            view = picture.look(swarm.world.now_ns)
+            history = asyncio.run(reader.history(view, now_s - 3600, now_s + 3600))
+            assert f'order_{self.day}_2' in repr(history.items), f'{robot} lacks the order'
+
+    async def _read(
+        self,
+        robot,
+        stream,
+        *,
+        timeout,
+        count_max,
+        offset=None,
+        since=None,
+        new=False,
+        crossing=None,
+    ):
+        begin = channel.ReadStart.END if new else channel.ReadStart.OLDEST
+        if since is not None or offset is not None:
+            begin = channel.ReadStart.OFFSET if since is None else channel.ReadStart.TIME
+        if crossing is not None:
+            begin, since = channel.ReadStart.CROSSING, crossing
+        time_ns = round((since or 0) * SECOND)
+        request = channel.ReadRecordsRequest(stream, begin, offset or 0, time_ns, count_max)
+        return _page_from(self._call(robot, self._swarm.robots[robot].streams.read, request))
