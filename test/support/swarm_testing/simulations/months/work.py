@@ -27,7 +27,7 @@ from swarm_consensus.features.fleet.schedules.protocol.table import (
     utc_text,
 )
 from swarm_consensus.features.fleet.schedules.runtime import ScheduleFeature
-from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.features.fleet.work_record.messages import FindingsUpdate, RequesterUpdate
@@ -85,6 +85,8 @@ class DailyWork:
         self._parcels = 0
         self._was_ahead = False
         self._begun: dict[str, Callable[[], bool]] = {}
+        self._done_tasks: set[str] = set()
+        swarm.virtual.listen(self._note_done_task)
 
     def jobs(self) -> list[Callable[[], None]]:
         """Return the jobs of a day: the changes in a random order, and then the reads."""
@@ -255,12 +257,13 @@ class DailyWork:
             swarm.world.put(robot, RequesterUpdate(request_id, 'Kim'))
             add = AddTask(Task(name, 2.0, 0.0), 3)
             self._ask(TaskResponse, TaskRequest, add, request_id, TIMEOUT_NS, robot=robot)
-        self._begun['the tasks are done'] = lambda: all(map(self._is_done, names))
+        self._begun['the tasks are done'] = lambda: self._done_tasks.issuperset(names)
         report()
 
-    def _is_done(self, task: str) -> bool:
-        record = self._state.tasks.record(task)
-        return record is not None and record.status.name == 'DONE'
+    def _note_done_task(self, now_ns: int, robot: str, output: object) -> None:
+        # The table may have dropped an ended task by the time that `finish` looks for it.
+        if isinstance(output, TaskChanged) and output.record.status.name == 'DONE':
+            self._done_tasks.add(output.record.name)
 
     def missions(self) -> None:
         name, nothing = f'fetch_{self.day}', pack(None, 'the input')
