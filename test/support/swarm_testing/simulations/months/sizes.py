@@ -17,9 +17,9 @@ _CONTAINERS = (dict, list, set, frozenset, tuple, deque)
 _SCALARS = frozenset({int, float, str, bool, type(None)})
 # Numbers and hashes in a name distinguish the parts of one table, such as a stream's segments.
 _SERIAL = re.compile('[0-9a-f]{16,}|[0-9]+')
-# Counters and names get more digits, SQLite's files settle slowly, and small tables fluctuate.
+# Counters and names get more digits, a database keeps its peak size, and small tables fluctuate.
 BYTES_TOLERANCE = 1.1
-SLACK = {'bytes': 256, 'items': 6, 'files': 2}
+SLACK = {'bytes': 256, 'items': 6, 'files': 2, 'pages': 3}
 
 
 def table_sizes(roots: Iterable[object]) -> Counter[str]:
@@ -70,7 +70,7 @@ def file_sizes(folder: Path) -> Counter[str]:
 
 
 def _database_sizes(path: Path) -> Iterator[tuple[str, int]]:
-    """Yield the bytes after a checkpoint, and the rows of each table and kind of record."""
+    """Yield the pages after a checkpoint, and the rows of each table and kind of record."""
     with TemporaryDirectory(dir=path.parents[2]) as copies:
         # Opening the original would recover it from the power cut, which is the robot's job.
         for part in (path, *path.parent.glob(f'{path.name}-wal')):
@@ -78,8 +78,7 @@ def _database_sizes(path: Path) -> Iterator[tuple[str, int]]:
         with closing(sqlite3.connect(Path(copies, path.name))) as database:
             query = database.execute
             query('PRAGMA synchronous = OFF')
-            size = 'SELECT page_count * page_size FROM pragma_page_count, pragma_page_size'
-            yield 'bytes', query(size).fetchone()[0]
+            yield 'pages', query('PRAGMA page_count').fetchone()[0]
             for (table,) in query("SELECT name FROM sqlite_master WHERE type = 'table'").fetchall():
                 if table == 'record':
                     for (key,) in query('SELECT CAST(key AS TEXT) FROM record'):
