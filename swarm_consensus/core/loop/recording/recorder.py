@@ -86,7 +86,7 @@ class RecordedRuntime:
             seed = SystemRandom().getrandbits(SEED_BITS)
         origin = this_origin()
         self._wall_ns = wall_ns
-        self._path = path
+        self._remainder = f'the data recorded so far is in {path}'
         tape = Tape()
         self._tape = tape
         make_private_folder(path.parent)
@@ -121,6 +121,10 @@ class RecordedRuntime:
             'seed': seed.to_bytes(SEED_BITS // 8, 'big'),
         }
         self._record_call(RecordedCall.BEGIN, lambda: begun)
+        if self._journal is None:
+            # Otherwise each boot would add a file without content, beyond the budget.
+            path.unlink()
+            self._remainder = 'this boot is not recorded'
 
     def step(self, inputs: Sequence[Input]) -> list[Output]:
         """See RobotRuntime."""
@@ -202,5 +206,5 @@ class RecordedRuntime:
             return outputs
         problem = self._problem
         self._problem = ''
-        text = f'recording stopped: {problem}; the data recorded so far is in {self._path}'
+        text = f'recording stopped: {problem}; {self._remainder}'
         return [*outputs, Notice(text, warning=True)]

@@ -12,6 +12,7 @@ from random import Random
 import struct
 import subprocess
 import sys
+from types import SimpleNamespace
 from typing import Any
 
 from mcap.writer import Writer
@@ -55,8 +56,8 @@ from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.core.ros.node.recording import runtime_factory
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.storage.budget import DataKind
-from swarm_consensus.core.storage.memory import DurabilityPoint
-from swarm_consensus.core.storage.recovery import Opened
+from swarm_consensus.core.storage.memory import DurabilityPoint, MemoryDisk
+from swarm_consensus.core.storage.recovery import Opened, open_recovering
 from swarm_consensus.features.fleet.missions.node.recording import CODES, code_of, registry_from
 from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
 from swarm_consensus.features.fleet.tasks.messages import TaskRequest, WorkerUpdate
@@ -713,6 +714,25 @@ def test_recording_ends_at_its_budget_and_stays_readable(tmp_path: Path) -> None
         with pytest.raises(OSError, match='no room .* of recordings'):
             journal.write(2, bytes(6_000))
     assert len(list(read_journal(path))) == 1
+
+
+def test_boot_at_the_budget_leaves_no_empty_recording(tmp_path: Path) -> None:
+    opened = open_recovering(MemoryDisk(), robot='r1', now_ms=1)
+    make = maker(RuntimeConfig('zoo', 'r1', names(1), ()))(opened)
+    runtime = RecordedRuntime(
+        file_of(tmp_path, 'r1', opened.incarnation),
+        robot='r1',
+        settings={},
+        opened=opened,
+        clock=SimpleNamespace(now_ns=lambda: 0),
+        transport=SimpleNamespace(send=lambda frames: None),
+        make=make,
+        disk=SmallDisk(tmp_path, 80),
+    )
+    notice = runtime.step([])[-1]
+    runtime.close()
+    assert not list(tmp_path.iterdir())
+    assert 'no room' in notice.text and notice.text.endswith('this boot is not recorded')
 
 
 def test_recording_does_not_overwrite_existing_file(tmp_path: Path) -> None:
