@@ -46,6 +46,7 @@ detections:
   - {subject: intruder, topic: boxes}
 measurements:
   - {subject: level, topic: range, fields: range, deviation: 0.02}
+  - {subject: door, topic: barrier, accuracy: 0.9}
 inference:
   - task: detection
     model: package://swarm_consensus/models/object_detector.onnx
@@ -60,7 +61,7 @@ simulation: {localization: amcl}
 RENAMED = {name.key: name.name.removeprefix('~/') + '_renamed' for name in NAMES}
 # The nodes of Gazebo get the rules of sim_node. station_node takes the names as parameters.
 NOT_STARTED = {'gazebo_node', 'gazebo_bridge', 'station_node'}
-# These endpoints need a first request, keys, a publisher, or `map_from_objects`.
+# These endpoints need a first request, keys, a publisher, a dock, a frame, or `map_from_objects`.
 NOT_CREATED = {
     'consensus_node': {
         ('publisher', 'tf'),
@@ -70,7 +71,12 @@ NOT_CREATED = {
     },
     'agent_node': {('service', 'recall'), ('subscription', 'local_channel')},
     'inference_node': {('subscription', 'map')},
-    'nav_worker': {('service', 'report_task'), ('subscription', 'local_channel')},
+    'measurement_node': {('subscription', key) for key in ('tf', 'tf_static', 'amcl_pose', 'pose')},
+    'nav_worker': {
+        ('service', 'report_task'),
+        ('subscription', 'local_channel'),
+        ('subscription', 'scan'),
+    },
     'view_node': {('service', 'explain_work')},
 }
 
