@@ -33,7 +33,7 @@ def key_change(
     swarm: str = SWARM,
 ) -> KeyringChange:
     """Return the signed change that follows `after`; with `role`, it admits key number `key`."""
-    number, previous = (1, b'') if after is None else (after.number + 1, digest(SWARM, after))
+    number, previous = (1, b'') if after is None else (after.number + 1, digest(swarm, after))
     new = holder(name, number=key).key if role else b''
     change = KeyringChange(number, previous, name, new, role, revoke, author)
     return signed(swarm, change, secret_of(author))

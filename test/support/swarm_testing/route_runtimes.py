@@ -16,7 +16,9 @@ from swarm_testing.carriers import COARSE, TICK_S
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 
-class _Body:
+class PointBody:
+    """A robot that follows its held path exactly."""
+
     def __init__(self, index, name, at, speed):
         self.index, self.name, self.at, self.speed = index, name, at, speed
         self.alive, self.held, self.goal, self.work = True, messages.HeldPath(), None, 0.0
@@ -52,7 +54,7 @@ class RuntimeRouteRobots:
         self._inbox = self._swarm.inbox(messages.HeldPath, messages.RouteSearch, StatusReport)
         self._planner, self._world, self._numbers = planner, self._swarm.world, count(1)
         bodies = zip(self._swarm.robots, starts, speeds, strict=True)
-        self.robots = [_Body(index, *each) for index, each in enumerate(bodies)]
+        self.robots = [PointBody(index, *each) for index, each in enumerate(bodies)]
         self._named = {each.name: each for each in self.robots}
         self.next_task, self.on_arrive, self._cut_off = next_task, [], {}
         self.view, self._leader = RouteTable().view, ''

@@ -5,6 +5,7 @@ from __future__ import annotations
 from argparse import ArgumentParser
 from collections import defaultdict
 from collections.abc import Iterator
+import gc
 from pathlib import Path
 import random
 import sys
@@ -37,7 +38,8 @@ def problems(root: Path, days: int, seed: int) -> Iterator[str]:
             for text in (*robot.warnings, *robot.disk.refusals(), *too_large):
                 yield f'day {day}, {name}: {text}'
             roots = robot.runtime, robot.streams, robot.memories, robot.files, robot.mapper.sharing
-            tables[name] = table_sizes(roots)
+            workers = robot.training.worker, swarm.bodies[name].worker.core
+            tables[name] = table_sizes(roots + workers)
         swarm.power_off()
         for name in () if is_complete else crew:
             history[name].append(tables[name] + file_sizes(swarm.folders[name]))
@@ -55,6 +57,9 @@ def main() -> int:
     lower_limits()
     # The stores draw their jitter from the global generator.
     random.seed(arguments.seed)
+    # Collections take a noticeable share of the time, and the nights leave little garbage.
+    gc.freeze()
+    gc.set_threshold(50_000)
     count = 0
     for problem in problems(arguments.directory, arguments.days, arguments.seed):
         print(problem, flush=True)

@@ -8,10 +8,12 @@ import re
 
 from swarm_consensus.core.log import raft_settings
 from swarm_consensus.features.event_log.settings import EVENT_STREAMS, StreamSettings
+from swarm_consensus.features.models.node.worker import CHUNKS_BYTES_MAX
 from swarm_consensus.features.rollout import store
+from swarm_testing.simulations.months.limits import RECORDING_BYTES
 
 JOURNALS_BYTES = 13 << 20
-# The write that fills a stream's file; the soak makes none that is larger.
+# The write that fills a stream's file or a recording; the soak makes none that is larger.
 _WRITE_BYTES = 12_000
 # The files of the table's rows. A file that matches none is missing from the manual.
 _ROWS = {
@@ -19,6 +21,8 @@ _ROWS = {
     'database': r'log\.sqlite',
     'memories': r'memories\.db',
     'model': r'rollout/.*',
+    'shared models': r'models/.*',
+    'recordings': r'recordings/.*\.mcap',
 }
 
 
@@ -48,6 +52,8 @@ def excesses(folder: Path, values, streams: Mapping[str, StreamSettings]) -> Ite
         'database': bounds['replicated state'] + bounds['Raft log'] + bounds['shared state'],
         'memories': bounds['memories'],
         'model': bounds['pushed model'],
+        'shared models': CHUNKS_BYTES_MAX,
+        'recordings': RECORDING_BYTES + _WRITE_BYTES,
     }
     used = dict.fromkeys(bytes_max, 0)
     for path in filter(Path.is_file, folder.rglob('*')):

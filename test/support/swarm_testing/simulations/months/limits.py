@@ -5,16 +5,28 @@ from __future__ import annotations
 from importlib import import_module
 import sys
 
+from swarm_testing.charging_hall import MAP
+
+SWARM = 'months'
+WORK_PLACE = 2.5, 2.0
+# A robot keeps each change of keys for good, so daily ones would never be level.
+KEY_CHANGE_DAYS = 3
 STREAM_BYTES = 24_000
 MEMORIES = 50
 MODEL_BYTES = 70_000
+RECORDING_BYTES = 900_000
 # The stream `scans` keeps its default limit, so only its budget stops it from filling the disk.
 DISK_BYTES = 16 << 20
 
 FILE = f"""
-swarm: months
+swarm: {SWARM}
 robots: 4
 inference: [{{subject: sign, model: MODEL, model_name: signs}}]
+site:
+  map: {MAP}
+  robot_radius: 0.2
+  right_of_way: true
+  locations: {{bench: {list(WORK_PLACE)}, pallet: [2.0, 3.0]}}
 subjects:
   sign: {{labels: [stop, go], keep: 4 s}}
   door: {{labels: [stop, go], keep: 4 s, level: agreed}}
@@ -24,7 +36,7 @@ streams:
   prices: {{compacted: true}}
   scans: {{topic: scan}}
 schedules:
-  round: {{every: 10 s, at: '1, 2'}}
+  round: {{every: 10 s, at: bench}}
 consensus:
   tick: 0.2
   heartbeat_ticks: 3
@@ -58,13 +70,17 @@ CONSTANTS = {
     'features.agreed.protocol.messages': {'RECENT_MAX': 3},
     'features.event_log.protocol.producers': {'PRODUCERS_MAX': 2},
     'features.event_log.store.worker': {'RETAIN_S': 10.0},
+    'features.fleet.dispatch.protocol.journal': {'EVENTS_MAX': 40},
+    'features.fleet.dispatch.protocol.table': {'PRUNE_EVERY': 3},
     'features.fleet.missions.protocol.bounds': {'CLOSED_MAX': 5, 'HISTORY_EVENTS_ADVISED': 20},
     'features.fleet.schedules.runtime': {'PATIENCE_NS': 2_000_000_000},
+    'features.fleet.search.protocol.table': {'SEARCHES_MAX': 2, 'QUESTIONS_MAX': 2},
     'features.fleet.tasks.protocol.book': {'ENDED_MAX': 10},
     'features.keyvalue.protocol.watch': {'EVENTS_MAX': 20},
     'features.mapping.objects.map.identities': {'REMEMBERED_MAX': 10},
     'features.mapping.recall.store.worker': {'FORGET_S': 10.0},
     'features.models.chunks': {'YOUNG_S': 10.0},
+    'features.models.runtime.feature': {'PERIOD_NS': 5_000_000_000},
     'features.rollout.runtime': {'TRIAL_MIN_NS': 500_000_000},
     'features.rollout.store': {'UPLOAD_PAUSE_S': 10.0, 'CHUNK_BYTES_PER_MODEL': 4 * MODEL_BYTES},
     'features.shared_state.protocol.settlement': {'RETIRED_MAX': 6},

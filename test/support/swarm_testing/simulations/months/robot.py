@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from random import Random
 import shutil
@@ -14,7 +15,9 @@ import numpy as np
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.loop.recording.recorder import RecordedRuntime, file_of
 from swarm_consensus.core.loop.robot import RobotRuntime
+from swarm_consensus.core.loop.values.events import Notice
 from swarm_consensus.core.ros.convert import decision_to_message
 from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
@@ -28,7 +31,10 @@ from swarm_consensus.features.fleet.missions.messages import (
 )
 from swarm_consensus.features.fleet.missions.node import EVENTS_KEY
 from swarm_consensus.features.fleet.missions.node import convert as missions
+from swarm_consensus.features.fleet.routes.messages import RouteSearch
+from swarm_consensus.features.fleet.routes.searches import search
 from swarm_consensus.features.fleet.schedules.messages import WallClockQuery, WallClockTime
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks import messages as tasks
 from swarm_consensus.features.fleet.tasks.node import convert as task_convert
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
@@ -48,33 +54,49 @@ from swarm_consensus.inference.pushed.offers import RunnerStatus
 from swarm_consensus.simulation.world import World
 from swarm_testing.object_team import ALL_AROUND, Member
 from swarm_testing.simulations.months.clocks import RobotClocks
-from swarm_testing.simulations.months.limits import MEMORIES, STREAM_BYTES
+from swarm_testing.simulations.months.limits import MEMORIES, RECORDING_BYTES, STREAM_BYTES
+from swarm_testing.simulations.months.training import ModelTraining, TrainingOutput
+
+# A task fails if its name begins with this.
+BROKEN = 'broken_'
 
 
 class FolderWorld(World):
     """A world whose robots are booted by `BootedRobot`, from directories."""
 
-    def boot(self, config, opened, **arguments) -> RobotRuntime:
+    def boot(self, config, opened, record: Callable | None, **arguments) -> RobotRuntime:
+        """Start a runtime; `record` wraps it in a `RecordedRuntime`."""
         if config.robot not in self.robots:
             self.add(config)
             self.crash(config.robot)
         host = self._hosts[config.robot]
         host.boots += 1
-        host.runtime = RobotRuntime(
-            config,
-            clock=host.clock,
-            transport=host,
-            storage=opened.storage,
-            incarnation=opened.incarnation,
-            restored=opened.restored,
-            random=Random(self._random.getrandbits(64)),
-            records=opened.records,
-            records_lost=opened.records_lost,
-            before=opened.before,
-            **arguments,
-        )
+        made = []
+
+        def make(clock, transport, storage, random) -> RobotRuntime:
+            runtime = RobotRuntime(
+                config,
+                clock=clock,
+                transport=transport,
+                storage=storage,
+                incarnation=opened.incarnation,
+                restored=opened.restored,
+                random=random,
+                records=opened.records,
+                records_lost=opened.records_lost,
+                before=opened.before,
+                **arguments,
+            )
+            made.append(runtime)
+            return runtime
+
+        seed = self._random.getrandbits(64)
+        if record:
+            host.runtime = record(clock=host.clock, transport=host, make=make, seed=seed)
+        else:
+            host.runtime = make(host.clock, host, opened.storage, Random(seed))
         self._sleep(host)
-        return host.runtime
+        return made[0]
 
 
 class BootedRobot:
@@ -136,8 +158,29 @@ class BootedRobot:
         self._sightings = ObjectSightings(self.name)
         self.files = FileStore(folder / DIRECTORY, {'signs'}, self.disk)
         self.files.load()
+        self.training = ModelTraining(
+            self.name, folder, opened.incarnation, self.disk, self._inputs.append, self._fail
+        )
+        self._site = config.of(SiteSettings).site
+        record = partial(
+            RecordedRuntime,
+            file_of(folder / 'recordings', self.name, opened.incarnation),
+            robot=self.name,
+            settings={},
+            opened=opened,
+            wall_ns=partial(clocks.wall_ns, self.name),
+            # Their budget is an eighth of this free space plus their size. They soon reach it.
+            disk=RobotDisk(lambda _: 7 * RECORDING_BYTES, clocks.monotonic),
+        )
         self.runtime = world.boot(
-            config, opened, missions=settings.missions, file_chunks=lambda: self.files.chunks
+            config,
+            opened,
+            record if self.name == config.robots[0] else None,
+            keys=settings.keys,
+            missions=settings.missions,
+            file_chunks=lambda: self.files.chunks,
+            models=self.training.worker.setups,
+            chunks=self.training.worker.chunks,
         )
 
     def _await_thread(self) -> None:
@@ -167,13 +210,15 @@ class BootedRobot:
         kept = self.folder.parents[1] / 'at_the_cut'
         if is_cut:
             shutil.copytree(self.folder, kept)
+            runtime = self._world.runtime(self.name)
             self._world.crash(self.name)
-            self.runtime.close()
+            runtime.close()
         else:
             self._world.leave(self.name)
         self.streams.close()
         self.memories.close()
         self.files.close()
+        self.training.worker.end()
         if is_cut:
             shutil.rmtree(self.folder)
             shutil.move(kept, self.folder)
@@ -204,7 +249,8 @@ class BootedRobot:
             case WallClockQuery():
                 self._inputs.append(WallClockTime(time_ns // MILLISECOND))
             case tasks.TaskGo(record=record):
-                self._inputs.append(tasks.TaskEnded(record.name, record.award, ReportKind.DONE))
+                end = ReportKind.FAILED if record.name.startswith(BROKEN) else ReportKind.DONE
+                self._inputs.append(tasks.TaskEnded(record.name, record.award, end))
             case tasks.TaskStop():
                 self._inputs.append(tasks.TaskEnded(output.task, output.award, ReportKind.STOPPED))
             case ObjectPageNotification():
@@ -214,6 +260,16 @@ class BootedRobot:
                 self._inputs.append(self.files.missing())
                 self.files.collect()
                 self._report_model()
+            case RouteSearch():
+                self._inputs.append(search(self._site, output))
+            case Notice(text=text) if text.startswith('recording') and 'no room' not in text:
+                self.warnings.append(text)
+            case _ if isinstance(output, TrainingOutput):
+                self.training.hear(output)
+
+    def keep_audit(self, record: bytes, done: Callable[[str], None]) -> None:
+        self._clocks.robot = self.name
+        self.streams.keep_audit(record, self._clocks.time_ns(), done)
 
     def _publish(self, topic: str, message) -> None:
         time_ns = self._clocks.time_ns()
@@ -223,7 +279,7 @@ class BootedRobot:
 
     def report(self) -> None:
         """Send the periodic reports of the worker and the inference node."""
-        self._inputs.append(tasks.WorkerUpdate(Worker(self.name, float(self.name[-1]), 0.0)))
+        self._inputs.append(tasks.WorkerUpdate(Worker(self.name, float(self.name[-1]), 2.0)))
         self._report_model()
 
     def _report_model(self) -> None:

@@ -51,19 +51,21 @@ from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.work_record.reader import WorkRecordReader
 from swarm_testing.simulations.months.clocks import DAY_S
-from swarm_testing.simulations.months.limits import MODEL_BYTES
-from swarm_testing.simulations.months.swarm import PATIENCE_S, NightlySwarm
+from swarm_testing.simulations.months.limits import MODEL_BYTES, WORK_PLACE
+from swarm_testing.simulations.months.operators import OperatorWork
+from swarm_testing.simulations.months.swarm import NightlySwarm
+from swarm_testing.simulations.months.user import TIMEOUT_NS, CrewUser
 
-TIMEOUT_NS = int(PATIENCE_S * SECOND)
 NOTE = 'the spare fuses are in the blue cabinet'
 PARCELS = 8
 RECORDS = 12
+SCANS = 16
 SCAN_BYTES = 20_000
 
 
 async def fetch(mission: Mission, _: object) -> None:
     """Run a task and a timer."""
-    await mission.task((2.0, 1.0))
+    await mission.task(WORK_PLACE)
     await mission.sleep(0.2)
 
 
@@ -84,7 +86,8 @@ class DailyWork:
         self._crew = crew
         self._parcels = 0
         self._was_ahead = False
-        self._begun: dict[str, Callable[[], bool]] = {}
+        self._user = CrewUser(swarm, crew)
+        self._operators = OperatorWork(swarm, crew, self._user)
         self._done_tasks: set[str] = set()
         swarm.virtual.listen(self._note_done_task)
 
@@ -94,48 +97,24 @@ class DailyWork:
         changes += [self.push, self.stop, self.order, self.missions]
         self._swarm.random.shuffle(changes)
         reads = [self.recall, self.read_record, self.read_count]
-        return [self.elect, *changes, self.finish, self.schedule, *reads]
-
-    # -- requests ----------------------------------------------------------------------------------
-
-    def _any(self) -> str:
-        return self._swarm.random.choice(self._crew)
-
-    def _id(self) -> str:
-        """Return a request id of any class."""
-        digits = f'{self._swarm.random.getrandbits(128):032x}'
-        return self._swarm.random.choice(('~', '', 'order ')) + digits
-
-    @property
-    def _state(self):
-        return self._swarm.robots[self._crew[0]].runtime.state
-
-    def _response(self, key: int, kind: type):
-        swarm = self._swarm
-        swarm.wait(f'a {kind.__name__}', lambda: swarm.virtual.responses(key, kind))
-        response = swarm.virtual.response(key, kind)
-        answer = getattr(response, 'decision', response)
-        assert getattr(answer, 'status', Status.DECIDED) == Status.DECIDED, response
-        return response
-
-    def _ask(self, response: type, request: type, *fields: object, robot: str = ''):
-        key = self._swarm.virtual.request(robot or self._any(), request, *fields)
-        return self._response(key, response)
-
-    def _change(self, response: type, request: type, *operation: object, robot: str = ''):
-        return self._ask(response, request, *operation, self._id(), TIMEOUT_NS, robot=robot)
-
-    def _call(self, robot: str, method: Callable[..., None], request: object):
-        responses = self._swarm.robots[robot].call(method, request)
-        return self._swarm.wait(f'a response to {type(request).__name__}', lambda: responses)[0]
-
-    # -- jobs --------------------------------------------------------------------------------------
+        return [
+            self.elect,
+            self.operate,
+            *changes,
+            self._user.finish,
+            self.capture,
+            self.schedule,
+            *reads,
+        ]
 
     def elect(self) -> None:
         virtual = self._swarm.virtual
         self._swarm.run(1.0)
-        self._change(KeyValueResponse, KeyValueRequest, Put('day', b'%d' % self.day))
+        self._user.change(KeyValueResponse, KeyValueRequest, Put('day', b'%d' % self.day))
         assert virtual.leader
+
+    def operate(self) -> None:
+        self._operators.begin(self.day)
 
     def count(self) -> None:
         """Count in the shared state with the ids of the client, and replace a key."""
@@ -144,7 +123,7 @@ class DailyWork:
         changes *= PARCELS
         self._parcels += len(changes)
         changes += [
-            (self._any(), SharedOperation(Action.PUT, f'shift/{self.day}', b'begun')),
+            (self._user.any(), SharedOperation(Action.PUT, f'shift/{self.day}', b'begun')),
             (self._crew[0], SharedOperation(Action.REMOVE, f'shift/{self.day - 2}')),
         ]
         keys = [
@@ -152,7 +131,7 @@ class DailyWork:
             for number, (robot, change) in enumerate(changes, 1)
         ]
         for key in keys:
-            self._response(key, shared.SharedResponse)
+            self._user.response(key, shared.SharedResponse)
 
     def read_count(self) -> None:
         virtual = self._swarm.virtual
@@ -160,7 +139,7 @@ class DailyWork:
 
             def has_all(robot: str = robot) -> bool:
                 key = virtual.request(robot, shared.SharedReadRequest, 'parcels')
-                items = self._response(key, shared.SharedReadResponse).items
+                items = self._user.response(key, shared.SharedReadResponse).items
                 return [item.count for item in items] == [self._parcels]
 
             self._swarm.wait(f'{robot} counts {self._parcels} parcels', has_all)
@@ -170,43 +149,50 @@ class DailyWork:
         virtual, keys = self._swarm.virtual, []
         for name, count in (('sign', 8), ('aisle', 4), ('door', 2)):
             for subject in (f'{name}/thing_{self.day}_{number}' for number in range(count)):
-                keys.append(virtual.request(self._any(), DecideRequest, subject, 1, TIMEOUT_NS))
+                keys.append(
+                    virtual.request(self._user.any(), DecideRequest, subject, 1, TIMEOUT_NS)
+                )
                 for robot in self._swarm.robots:
                     virtual.believe(robot, 0.99, 0.01, subject=subject)
         for key in keys:
-            self._response(key, DecideResponse)
+            self._user.response(key, DecideResponse)
 
     def tune(self) -> None:
         subjects = json.dumps({'sign': {'confidence': 0.7 + self.day % 10 / 100}}).encode()
-        self._change(TuningResponse, TuningRequest, TuningAction.TUNE, subjects)
+        self._user.change(TuningResponse, TuningRequest, TuningAction.TUNE, subjects)
 
     def lease(self) -> None:
         """Leave a key whose lease outlasts the night."""
-        lease = self._change(KeyValueResponse, KeyValueRequest, Grant(30_000)).result.lease
-        self._change(KeyValueResponse, KeyValueRequest, Put(f'holder/{self.day}', b'', lease))
+        lease = self._user.change(KeyValueResponse, KeyValueRequest, Grant(30_000)).result.lease
+        self._user.change(KeyValueResponse, KeyValueRequest, Put(f'holder/{self.day}', b'', lease))
 
     def stream(self) -> None:
-        """Capture scans, append to two streams, and consume one from its stored position."""
+        """Append to two streams, and consume one from its stored position."""
         for robot in self._crew:
             streams = self._swarm.robots[robot].streams
-            for _ in range(4):
-                scan = self._swarm.random.randbytes(SCAN_BYTES), self._swarm.clocks.wall_ns(robot)
-                streams.keep_captured('scan', LaserScan, '', [scan])
             for name in ('orders', 'prices'):
                 keys = tuple(f'item_{number}' for number in range(RECORDS))
                 data = self._swarm.random.randbytes(400 * RECORDS)
                 request = channel.AppendRecordsRequest(
-                    name, data, (400,) * RECORDS, keys, '', '', '', self._id(), 1
+                    name, data, (400,) * RECORDS, keys, '', '', '', self._user.id(), 1
                 )
-                response = self._call(robot, streams.append, request)
+                response = self._user.call(robot, streams.append, request)
                 assert response.status == Status.DECIDED, response
-            position = self._state.keyvalue.get(f'log/billing/orders/{robot}')
+            position = self._user.state.keyvalue.get(f'log/billing/orders/{robot}')
             offset = 0 if position is None else int(position.value)
             request = channel.ReadRecordsRequest('orders', channel.ReadStart.OFFSET, offset)
-            page = self._call(robot, streams.read, request)
+            page = self._user.call(robot, streams.read, request)
             assert len(page.offsets) == RECORDS and not page.missing, (page.offsets, page.missing)
             put = Put(f'log/billing/orders/{robot}', b'%d' % page.next)
-            self._change(KeyValueResponse, KeyValueRequest, put)
+            self._user.change(KeyValueResponse, KeyValueRequest, put)
+
+    def capture(self) -> None:
+        """Capture scans. Their budget falls as the day's journals grow, so the time is fixed."""
+        for _ in range(SCANS):
+            for name, robot in self._swarm.robots.items():
+                scan = self._swarm.random.randbytes(SCAN_BYTES), self._swarm.clocks.wall_ns(name)
+                robot.streams.keep_captured('scan', LaserScan, '', [scan])
+                robot.step()
 
     def see(self) -> None:
         """Map crates that stand elsewhere each day."""
@@ -220,7 +206,7 @@ class DailyWork:
 
     def push(self) -> None:
         """Push a new model file, and abandon the upload of another."""
-        swarm, robot = self._swarm, self._any()
+        swarm, robot = self._swarm, self._user.any()
         for _ in range(2):
             blob, chunks = cut(swarm.random.randbytes(MODEL_BYTES))
             file = PushedFile('signs.onnx', blob)
@@ -229,22 +215,26 @@ class DailyWork:
                 is_leaf = chunk == chunk_hash(data, leaf=True)
                 swarm.robots[robot].files.keep_uploaded(data, is_leaf=is_leaf)
         push = PushFile('signs', file, 0.0, 600.0)
-        revision = self._change(ModelChangeResponse, ModelChangeRequest, push, robot=robot).revision
-        self._begun['the model is in force'] = lambda: self._all_run(revision)
+        revision = self._user.change(
+            ModelChangeResponse, ModelChangeRequest, push, robot=robot
+        ).revision
+        self._user.begun['the model is in force'] = lambda: self._all_run(revision)
 
     def _all_run(self, revision: int) -> bool:
         assigned = [robot.files.assignments().get('signs') for robot in self._swarm.robots.values()]
         return all(x and x.current.revision == revision and x.current.path for x in assigned)
 
     def stop(self) -> None:
-        robot = self._any()
-        stopped = self._ask(stop.StopResponse, stop.StopRequest, True, SECOND // 2, robot=robot)
+        robot = self._user.any()
+        stopped = self._user.ask(
+            stop.StopResponse, stop.StopRequest, True, SECOND // 2, robot=robot
+        )
         assert stopped.stops
-        self._change(stop.ReleaseResponse, stop.ReleaseRequest, stopped.stops, robot=robot)
+        self._user.change(stop.ReleaseResponse, stop.ReleaseRequest, stopped.stops, robot=robot)
 
     def order(self) -> None:
         """Order tasks in the name of a person, while a finding comes and goes."""
-        swarm, robot = self._swarm, self._any()
+        swarm, robot = self._swarm, self._user.any()
 
         def report(*findings: Finding) -> None:
             wall_ms = swarm.clocks.wall_ns(robot) // MILLISECOND
@@ -253,11 +243,11 @@ class DailyWork:
         report(Finding('disk-slow', 'a write took 2 s', about=f'day {self.day}'))
         names = [f'order_{self.day}_{number}' for number in range(3)]
         for name in names:
-            request_id = self._id()
+            request_id = self._user.id()
             swarm.world.put(robot, RequesterUpdate(request_id, 'Kim'))
-            add = AddTask(Task(name, 2.0, 0.0), 3)
-            self._ask(TaskResponse, TaskRequest, add, request_id, TIMEOUT_NS, robot=robot)
-        self._begun['the tasks are done'] = lambda: self._done_tasks.issuperset(names)
+            add = AddTask(Task(name, *WORK_PLACE), 3)
+            self._user.ask(TaskResponse, TaskRequest, add, request_id, TIMEOUT_NS, robot=robot)
+        self._user.begun['the tasks are done'] = lambda: self._done_tasks.issuperset(names)
         report()
 
     def _note_done_task(self, now_ns: int, robot: str, output: object) -> None:
@@ -268,20 +258,18 @@ class DailyWork:
     def missions(self) -> None:
         name, nothing = f'fetch_{self.day}', pack(None, 'the input')
         if self.day == 0:
-            self._change(MissionResponse, MissionRequest, BeginMission('patrol', 'patrol', nothing))
-        self._change(MissionResponse, MissionRequest, BeginMission(name, 'fetch', nothing))
+            self._user.change(
+                MissionResponse, MissionRequest, BeginMission('patrol', 'patrol', nothing)
+            )
+        self._user.change(MissionResponse, MissionRequest, BeginMission(name, 'fetch', nothing))
         for _ in range(2):
-            self._change(MissionResponse, MissionRequest, Signal('patrol', 'round', nothing))
-        self._begun[name] = lambda: self._state.missions.get(name).status is MissionStatus.COMPLETED
-        self._begun['the patrol runs'] = lambda: (
-            not self._state.missions.get('patrol').status.closed
+            self._user.change(MissionResponse, MissionRequest, Signal('patrol', 'round', nothing))
+        self._user.begun[name] = lambda: (
+            self._user.state.missions.get(name).status is MissionStatus.COMPLETED
         )
-
-    def finish(self) -> None:
-        """Wait for the work that runs beside other jobs."""
-        begun, self._begun = self._begun, {}
-        for what, has_ended in begun.items():
-            self._swarm.wait(what, has_ended)
+        self._user.begun['the patrol runs'] = lambda: (
+            not self._user.state.missions.get('patrol').status.closed
+        )
 
     def schedule(self) -> None:
         """Wait for an occurrence. If all clocks were ahead, first do what the finding advises."""
@@ -293,7 +281,9 @@ class DailyWork:
             self._was_ahead = False
             swarm.wait('the finding schedule-clock', self._reports_clocks)
             for action in (ScheduleAction.PAUSE, ScheduleAction.RESUME):
-                self._change(ScheduleResponse, ScheduleRequest, UpdateSchedule('round', action))
+                self._user.change(
+                    ScheduleResponse, ScheduleRequest, UpdateSchedule('round', action)
+                )
         swarm.wait('the schedule starts a task', self._has_started_today)
 
     def _reports_clocks(self) -> bool:
@@ -302,7 +292,7 @@ class DailyWork:
 
     def _has_started_today(self) -> bool:
         today = utc_text(self._swarm.clocks.wall_ns() // MILLISECOND).partition('T')[0]
-        return self._state.of(ScheduleTable).rows['round'].last.startswith(f'round@{today}')
+        return self._user.state.of(ScheduleTable).rows['round'].last.startswith(f'round@{today}')
 
     def recall(self) -> None:
         """Find the note of the first day, and a decision of today."""
@@ -310,7 +300,7 @@ class DailyWork:
             robot = self._crew[0]
             note = Remember.Request(text=NOTE)
             memory = memory_from_request(note, self._swarm.clocks.wall_ns(robot))
-            stored = self._call(robot, self._swarm.robots[robot].memories.add, memory)
+            stored = self._user.call(robot, self._swarm.robots[robot].memories.add, memory)
             assert not isinstance(stored, str), stored
             self._swarm.run(1.0)
         assert NOTE in self._texts(Query('spare fuses')), "the person's note is lost"
@@ -319,7 +309,7 @@ class DailyWork:
 
     def _texts(self, query: Query) -> list[str]:
         question = Question(query, (), stems=word_stems(query.text))
-        response = self._ask(RecallResponse, RecallRequest, question, 2 * SECOND)
+        response = self._user.ask(RecallResponse, RecallRequest, question, 2 * SECOND)
         return [each.memory.text for each in response.findings.memories]
 
     def read_record(self) -> None:
@@ -353,4 +343,4 @@ class DailyWork:
             begin, since = channel.ReadStart.CROSSING, crossing
         time_ns = round((since or 0) * SECOND)
         request = channel.ReadRecordsRequest(stream, begin, offset or 0, time_ns, count_max)
-        return _page_from(self._call(robot, self._swarm.robots[robot].streams.read, request))
+        return _page_from(self._user.call(robot, self._swarm.robots[robot].streams.read, request))

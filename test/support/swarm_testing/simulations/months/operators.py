@@ -1,0 +1,194 @@
+"""One day's use of the fleet, the keys and the shared model, beside the jobs of work.py."""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import product
+import json
+
+from swarm_consensus.core.base.units import HOUR_MS
+from swarm_consensus.core.decide.beliefs.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.features.admin.access.messages import KeyChangeRequest, KeyChangeResponse
+from swarm_consensus.features.admin.findings.messages import AcknowledgeRequest
+from swarm_consensus.features.admin.stations.node.gateway.audit import Audit
+from swarm_consensus.features.fleet.charging.protocol.board import HOLDERS
+from swarm_consensus.features.fleet.controls.messages import ControlRequest
+from swarm_consensus.features.fleet.dispatch import messages as dispatch
+from swarm_consensus.features.fleet.routes.messages import RouteRequest, RouteResponse
+from swarm_consensus.features.fleet.routes.protocol.operations import (
+    CloseFloor,
+    FloorClosure,
+    ReopenFloor,
+)
+from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
+from swarm_consensus.features.fleet.search import messages as search
+from swarm_consensus.features.fleet.search.protocol.operations import (
+    EndSearch,
+    GiveAnswer,
+    OpenQuestion,
+)
+from swarm_consensus.features.fleet.search.protocol.rows import SeenObject, Viewpoint
+from swarm_consensus.features.fleet.search.protocol.table import SearchTable
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.control_values import (
+    OrderRobot,
+    RobotAction,
+    SetLocation,
+)
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import TaskPlace
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
+from swarm_consensus.features.models.messages import ModelMergeRequest
+from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
+from swarm_consensus.srv import Remember
+from swarm_testing.charging_hall import CHARGERS
+from swarm_testing.key_changes import key_change
+from swarm_testing.keyed_swarm import OPERATOR, holder
+from swarm_testing.simulations.months.limits import KEY_CHANGE_DAYS, SWARM, WORK_PLACE
+from swarm_testing.simulations.months.robot import BROKEN
+from swarm_testing.simulations.months.swarm import NightlySwarm
+from swarm_testing.simulations.months.training import MODEL
+from swarm_testing.simulations.months.user import TIMEOUT_NS, CrewUser, Waits
+
+LAPTOP = 'laptop'
+# Two places in the west room, between which the robots take turns to drive.
+GOALS = (4.5, 2.0), (4.5, 6.0)
+AUDITED_CHANGES = 12
+
+
+class OperatorWork:
+    """The people who run the fleet."""
+
+    def __init__(self, swarm: NightlySwarm, crew: tuple[str, ...], user: CrewUser) -> None:
+        self._swarm = swarm
+        self._crew = crew
+        self._user = user
+        self._day = 0
+        self._last_key_change = None
+
+    def begin(self, day: int) -> None:
+        """Start the jobs of a day."""
+        self._day = day
+        fleet = self.charge, self.drive, self.close_area, self.control, self.search, self.dispatch
+        for job in (*fleet, self.acknowledge, self.replace_key, self.audit, self.train):
+            self._user.begin(job)
+
+    def charge(self) -> Waits:
+        """Let one robot queue for the charger, on which another one has stood since yesterday."""
+        name = self._crew[self._day % len(self._crew)]
+        for each, body in self._swarm.bodies.items():
+            body.worker.level = 0.1 if each == name else 1.0
+        calls = self._swarm.bodies[name].worker.calls
+        calls.clear()
+        yield f'{name} docks', lambda: 'dock' in calls
+        item = self._user.state.keyvalue.get(HOLDERS + CHARGERS[0].name)
+        assert item and item.value == name.encode(), f'{name} docks, but the key is {item}'
+
+    def drive(self) -> Waits:
+        """Drive one robot across the room. Yesterday's driver has lost its goal, and parks."""
+        body = self._swarm.bodies[self._user.any()]
+        body.drive_to(GOALS[self._day % len(GOALS)])
+        yield f'{body.point.name} arrives', body.has_arrived
+
+    def close_area(self) -> Waits:
+        """Close an area that expires, and one that stays closed until tomorrow."""
+        user, day = self._user, self._day
+        for name, duration_ms in ((f'spill_{day}', 2000), (f'works_{day}', 0)):
+            closure = FloorClosure(name, (12_000, 6000), (12_500, 6500), area=True)
+            yield from user.changing(RouteResponse, RouteRequest, CloseFloor(closure, duration_ms))
+        if day:
+            yield from user.changing(RouteResponse, RouteRequest, ReopenFloor(f'works_{day - 1}'))
+
+        def has_one() -> bool:
+            return list(user.state.of(RouteTable).view.closures) == [f'works_{day}']
+
+        yield 'only one area is closed', has_one
+
+    def control(self) -> Waits:
+        """Take a robot out of service and back, and move a location."""
+        robot = self._user.any()
+        place = TaskPlace(2.0 + self._day % 10 / 10, 3.0, location='pallet')
+        for operation in (
+            OrderRobot(robot, RobotAction.OUT_OF_SERVICE),
+            SetLocation('pallet', place),
+            OrderRobot(robot, RobotAction.IN_SERVICE),
+        ):
+            yield from self._user.changing(TaskResponse, ControlRequest, operation)
+
+    def search(self) -> Waits:
+        """Start and cancel a search, and answer a question about an object."""
+        user, robot = self._user, self._crew[0]
+        changing = partial(user.changing, search.SearchChangeResponse, search.SearchChangeRequest)
+        about = SeenObject(f'crate_{self._day}', 'crate', 0.6, 2.0 * self._day, 2.0, 0.0)
+        question = OpenQuestion(about, Viewpoint(robot, 0, TaskPlace(*WORK_PLACE)), HOUR_MS)
+        self._swarm.world.put(robot, search.ScoutUpdate((question,)))
+        started = yield from changing(search.SearchOrder('crate', (1.0, 1.0, 3.0, 3.0)))
+        yield from changing(EndSearch(started.outcome.name))
+
+        def names() -> list[str]:
+            questions = user.state.of(SearchTable).questions.values()
+            return [each.name for each in questions if each.about.id == about.id]
+
+        yield 'the question is open', names
+        yield from changing(GiveAnswer(*names(), 'crate', 'Kim'))
+
+    def dispatch(self) -> Waits:
+        """Order a task as the HTTP API does, and find it among the events."""
+        user, name = self._user, f'ticket_{self._day}'
+        order = name, '', json.dumps({'at': 'bench'})
+        yield from user.changing(dispatch.DispatchResponse, dispatch.DispatchRequest, *order)
+        read = dispatch.PageKind.EVENTS, TIMEOUT_NS, '', '', '0'
+        events = yield from user.asking(dispatch.WorkReadResponse, dispatch.WorkReadRequest, *read)
+        assert f'"{name}"' in events.page, f'no event of {name}'
+
+    def acknowledge(self) -> Waits:
+        """Let a task fail, and acknowledge the finding."""
+        user, name = self._user, f'{BROKEN}{self._day}'
+        yield from user.changing(TaskResponse, TaskRequest, AddTask(Task(name, *WORK_PLACE), 1))
+        yield f'{name} fails', lambda: (x := user.state.tasks.record(name)) and x.status.ended
+        request = AcknowledgeRequest, 'tasks-failed', 0
+        yield from user.changing(KeyValueResponse, *request, robot=self._crew[0])
+
+    def replace_key(self) -> Waits:
+        """Give a laptop a new key on the first days; each robot must have the last one."""
+        day = min(self._day, KEY_CHANGE_DAYS - 1)
+        if day == self._day:
+            old = holder(LAPTOP, number=day - 1).key if day else b''
+            change = key_change(
+                self._last_key_change, LAPTOP, role='observer', revoke=old, key=day, swarm=SWARM
+            )
+            yield from self._user.asking(KeyChangeResponse, KeyChangeRequest, change, TIMEOUT_NS)
+            self._last_key_change = change
+        key = holder(LAPTOP, number=day).key
+        keyrings = [robot.runtime.keyring for robot in self._swarm.robots.values()]
+        yield 'all robots have the key', lambda: all(x.key(LAPTOP) == key for x in keyrings)
+
+    def audit(self) -> Waits:
+        """Record the changes of a station, as each robot's gateway does."""
+        robots = self._swarm.robots.values()
+        audits = [Audit(x.keep_audit, x.runtime.keyring, x.warnings.append) for x in robots]
+        for audit, call in product(audits, range(AUDITED_CHANGES)):
+            request = Remember.Request(text=self._swarm.random.randbytes(60).hex())
+            audit.begin(call, OPERATOR, 'remember', (), request)(Remember.Response())
+        yield 'the audit is written', lambda: all(x.written == 2 * AUDITED_CHANGES for x in audits)
+
+    def train(self) -> Waits:
+        """Merge an update from each robot into a new version of the shared model."""
+        swarm, user, robot = self._swarm, self._user, self._user.any()
+        trainings = [each.training for each in swarm.robots.values()]
+        yield "yesterday's parameters", lambda: all(x.revision == self._day for x in trainings)
+        for training in trainings:
+            training.contribute(swarm.random.getrandbits(32))
+        candidates = swarm.robots[robot].training.candidates
+
+        def has_merged() -> bool:
+            if not candidates:
+                swarm.virtual.request(robot, ModelMergeRequest, MODEL.name, len(trainings))
+            return bool(candidates)
+
+        yield 'a merge of all contributions', has_merged
+        version = candidates[0].version
+        proposal = SUBJECT_PREFIX + MODEL.name, version.result.root.hex()[:16], version.encoded()
+        yield from user.changing(ProposeResponse, ProposeRequest, *proposal, self._day, robot=robot)
+        yield 'the new parameters', lambda: all(x.revision == self._day + 1 for x in trainings)
