@@ -41,8 +41,8 @@ def run_days(directory, days, seed):
 
 
 @pytest.mark.slow
-def test_everything_is_level_and_answers_after_twelve_days(tmp_path):
-    run_days(tmp_path, 12, 1)
+def test_everything_is_level_and_answers_after_two_weeks(tmp_path):
+    run_days(tmp_path, 14, 1)
 
 
 @pytest.mark.soak
