@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from argparse import ArgumentParser
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 import gc
 from pathlib import Path
@@ -32,17 +32,20 @@ def problems(root: Path, days: int, seed: int) -> Iterator[str]:
                 job()
             except AssertionError as error:
                 yield f'day {day}, {job.__name__}: {error} (clocks: {swarm.clocks.errors_s})'
-        tables = {}
+        # The largest of each table, since some exist only on the day's leader.
+        tables = Counter()
         for name, robot in swarm.robots.items():
             too_large = excesses(robot.folder, robot.values, robot.stream_settings)
             for text in (*robot.warnings, *robot.disk.refusals(), *too_large):
                 yield f'day {day}, {name}: {text}'
             roots = robot.runtime, robot.streams, robot.memories, robot.files, robot.mapper.sharing
             workers = robot.training.worker, swarm.bodies[name].worker.core
-            tables[name] = table_sizes(roots + workers)
+            tables |= table_sizes(roots + workers)
         swarm.power_off()
-        for name in () if is_complete else crew:
-            history[name].append(tables[name] + file_sizes(swarm.folders[name]))
+        if not is_complete:
+            history['in memory'].append(tables)
+            for name in crew:
+                history[name].append(file_sizes(swarm.folders[name]))
     for name, sizes in history.items():
         for table, daily in growing(sizes).items():
             yield f'{name}: {table} grows: {daily[:: max(1, days // 16)]}'
