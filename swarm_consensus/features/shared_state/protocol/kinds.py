@@ -31,8 +31,6 @@ from collections.abc import Iterable
 from enum import IntEnum
 import struct
 
-from swarm_consensus.features.shared_state.protocol.ids import level_of, robot_of
-
 KEY_CHARACTERS_MAX = 256
 ITEM_BYTES_MAX = 1024
 VALUE_BYTES_MAX = 1 << 20
@@ -115,25 +113,3 @@ def values_of(writes: Iterable[Write]) -> tuple[bytes, ...]:
 def items_of(writes: Iterable[Write]) -> tuple[bytes, ...]:
     """Return the elements of a set, sorted."""
     return tuple(sorted({write[2] for write in writes}))
-
-
-def level_of_total(write: Write) -> int:
-    """Return the level of a counter's total, or 0 for its other writes."""
-    return int.from_bytes(write[2], 'big')
-
-
-def count_of(writes: Iterable[Write]) -> int:
-    """Return the value of a counter."""
-    ordered = sorted(writes, key=lambda write: (write[2], write[3], write[4]))
-    totals = {robot_of(write[3]): write for write in ordered if write[2]}
-    covered = {robot: level_of_total(write) for robot, write in totals.items()}
-    others = newest_of_each(
-        write
-        for write in ordered
-        if not write[2] and level_of(write[3]) >= covered.get(robot_of(write[3]), 0)
-    )
-    count = 0
-    for write in (*totals.values(), *others):
-        up, down = _SUMS.unpack(write[6])
-        count += up - down
-    return count

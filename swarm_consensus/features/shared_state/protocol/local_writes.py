@@ -16,6 +16,7 @@ from random import Random
 from swarm_consensus.features.shared_state.protocol.clock import HybridClock
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Dot
+from swarm_consensus.features.shared_state.protocol.counts import count_of, level_of_total
 from swarm_consensus.features.shared_state.protocol.effects import Image, Own
 from swarm_consensus.features.shared_state.protocol.ids import (
     BOOT_MAX,
@@ -34,8 +35,6 @@ from swarm_consensus.features.shared_state.protocol.kinds import (
     SETS,
     SharedKind,
     Write,
-    count_of,
-    level_of_total,
     newest_of_each,
     pack_sums,
     unpack_sums,

@@ -21,12 +21,12 @@ import struct
 import zlib
 
 from swarm_consensus.features.shared_state.protocol.context import Context, Dot
+from swarm_consensus.features.shared_state.protocol.counts import count_of
 from swarm_consensus.features.shared_state.protocol.deltas import DeltaBuilder
 from swarm_consensus.features.shared_state.protocol.kinds import (
     REQUEST,
     SharedKind,
     Write,
-    count_of,
     items_of,
     values_of,
     winner,

@@ -79,7 +79,7 @@ class Missions:
     :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt
         rather than only the first.
     :ivar bounds_parents: whether the limits apply when a child ends.
-    :ivar advises: see `ApplyRules.advises_missions`.
+    :ivar advises: whether a large history gets `ContinueAdvised`, as from format 35.
     """
 
     def __init__(self) -> None:

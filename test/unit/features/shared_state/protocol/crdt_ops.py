@@ -94,7 +94,7 @@ def read(state: ReplicaState) -> dict[tuple[str, SharedKind], object]:
             elif kind is SharedKind.MULTI:
                 found[key, kind] = kinds.values_of(writes)
             elif kind is SharedKind.COUNTER:
-                found[key, kind] = kinds.count_of(writes)
+                found[key, kind] = counts.count_of(writes)
             else:
                 found[key, kind] = kinds.items_of(writes)
     return found

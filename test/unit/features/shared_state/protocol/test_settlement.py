@@ -11,8 +11,9 @@ from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.shared_state.protocol.config import ReplicaConfig
 from swarm_consensus.features.shared_state.protocol.context import Context
+from swarm_consensus.features.shared_state.protocol.counts import count_of
 from swarm_consensus.features.shared_state.protocol.ids import replica_id, robot_of
-from swarm_consensus.features.shared_state.protocol.kinds import SharedKind, count_of
+from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.replica import Replica
 from swarm_consensus.features.shared_state.protocol.settlement import (
     RETIRED_MAX,
