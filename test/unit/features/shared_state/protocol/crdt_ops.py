@@ -83,7 +83,7 @@ def merge(to: Replica, state: ReplicaState) -> None:
 
 def read(state: ReplicaState) -> dict[tuple[str, SharedKind], object]:
     """Return the user-visible values by key and type."""
-    from swarm_consensus.features.shared_state.protocol import kinds
+    from swarm_consensus.features.shared_state.protocol import counts, kinds
 
     found: dict[tuple[str, SharedKind], object] = {}
     for key in state.keys():
