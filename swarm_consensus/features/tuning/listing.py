@@ -6,7 +6,6 @@ from dataclasses import field
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.policy.fitted_keys import FittedValue
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.loop.values.answers import LocalAnswer, content
 
@@ -50,8 +49,8 @@ class ModelCalibration:
     """
 
     fingerprint: str
-    keys: dict[str, FittedValue]
-    overridden: dict[str, FittedValue] = field(default_factory=dict)
+    keys: dict[str, float | str | tuple[float, ...]]
+    overridden: dict[str, float | str | tuple[float, ...]] = field(default_factory=dict)
     is_pushed: bool = False
 
 
