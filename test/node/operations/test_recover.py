@@ -115,7 +115,9 @@ def test_a_swarm_is_recovered_and_its_old_voters_are_fenced(processes, tmp_path,
         assert code == 0, text
         assert list((tmp_path / robot).rglob('before-recovery-*/log.sqlite'))
     fleet.start(old, 'readmitted as a learner')
-    repeated(lambda: fleet.ask(old[0], 'members'), f'{old[0]:<16} voter')
+    # It may also have become the leader.
+    is_voter = re.compile(rf'{old[0]} +(leader, )?voter').search
+    wait_until(lambda: fleet.ask(old[0], 'members')[1], is_voter)
     code, text = fleet.ask(old[0], 'kv', 'list')
     assert code == 0 and re.findall('after|before|old|late', text) == ['after', 'before'], text
     assert fleet.ask(first, 'state', 'get', 'old')[0] == 1

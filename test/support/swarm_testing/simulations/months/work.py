@@ -26,7 +26,7 @@ from swarm_consensus.features.fleet.schedules.protocol.table import (
     UpdateSchedule,
     utc_text,
 )
-from swarm_consensus.features.fleet.schedules.runtime import ScheduleFeature
+from swarm_consensus.features.fleet.schedules.runtime import PATIENCE_NS, ScheduleFeature
 from swarm_consensus.features.fleet.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
@@ -284,6 +284,13 @@ class DailyWork:
                 self._user.change(
                     ScheduleResponse, ScheduleRequest, UpdateSchedule('round', action)
                 )
+        voters = set(swarm.robots[self._crew[0]].runtime._core.raft.membership.voters)
+        if 2 * len(voters.intersection(swarm.robots).difference(errors_s)) <= len(voters):
+            # With one voter away and one wrong clock, no majority agrees on the time. That lasts
+            # until the absent voter is replaced, and must be reported meanwhile.
+            swarm.run(PATIENCE_NS / SECOND)
+            if self._reports_clocks():
+                return
         swarm.wait('the schedule starts a task', self._has_started_today)
 
     def _reports_clocks(self) -> bool:
