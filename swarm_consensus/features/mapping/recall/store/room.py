@@ -43,7 +43,9 @@ class MemoryRoom:
         before_bytes = self._size_bytes()
         yield
         if (size_bytes := self._size_bytes()) > before_bytes:
-            self._budget.require(size_bytes - self._path.stat().st_size)
+            # A database in memory has no file.
+            stored_bytes = self._path.stat().st_size if self._path.exists() else 0
+            self._budget.require(size_bytes - stored_bytes)
 
     def _size_bytes(self) -> int:
         (pages,) = self._connection.execute('PRAGMA page_count').fetchone()
