@@ -158,7 +158,7 @@ def each_move_is_a_revision(patch: pytest.MonkeyPatch) -> None:
 
 def angles_do_not_wrap(patch: pytest.MonkeyPatch) -> None:
     """Fuse angles as ordinary numbers."""
-    patch.setattr(number_fusion, '_unwrapped', list)
+    patch.setattr(number_fusion, '_unwrapped', lambda samples, turn: list(samples))
 
 
 def majority_speaks_for_silent_robots(patch: pytest.MonkeyPatch) -> None:
