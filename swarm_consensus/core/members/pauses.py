@@ -49,7 +49,8 @@ class OwnPauses:
         running_ns = now_ns if self._running_ns is None else self._running_ns
         gap_ns = now_ns - running_ns
         was_writing = running_ns - self.step_ns >= DISK_WAIT_NS
-        self.step_ns = self._running_ns = now_ns
+        self.step_ns = now_ns
+        self._running_ns = now_ns
         if gap_ns <= self._timeout_ns or was_writing:
             return 0
         self._untold_ns = min(gap_ns, TOLD_NS_MAX)

@@ -87,7 +87,8 @@ class DiskBudget:
     def measure(self) -> tuple[int, int]:
         """Return the bytes that the kind has, and those that it may have."""
         with self._lock:
-            used_bytes = self._used_bytes = self._size_of_files()
+            used_bytes = self._size_of_files()
+            self._used_bytes = used_bytes
         return used_bytes, self._bytes_max(used_bytes)
 
     def require(self, size_bytes: int) -> None:

@@ -369,7 +369,8 @@ def _read_request(
     if crossing is not None:
         if offset is None:
             raise ValueError('give `offset` together with `crossing`')
-        begin, time_ns = ReadStart.CROSSING, seconds_to_ns(crossing)
+        begin = ReadStart.CROSSING
+        time_ns = seconds_to_ns(crossing)
     elif offset is not None:
         begin = ReadStart.OFFSET
     elif since is not None:

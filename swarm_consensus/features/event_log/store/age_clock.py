@@ -24,5 +24,6 @@ class AgeClock:
             # Deleted records do not come back when the clock is corrected.
             if monotonic_ns - self._stepped_ns < HOLD_NS:
                 return monotonic_ns + self._offset_ns
-        self._offset_ns, self._stepped_ns = wall_ns - monotonic_ns, None
+        self._offset_ns = wall_ns - monotonic_ns
+        self._stepped_ns = None
         return wall_ns

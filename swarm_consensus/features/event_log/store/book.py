@@ -195,7 +195,8 @@ class StreamBook:
     ) -> None:
         self.shelf = shelf
         self.robot = robot
-        self._configured = self._settings = settings
+        self._configured = settings
+        self._settings = settings
         self._budget = budget
         self._profile = profile
         self._warn = warn

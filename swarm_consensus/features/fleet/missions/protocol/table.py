@@ -406,7 +406,8 @@ class Missions:
         self._leave(row)
         self._bytes -= row.size
         self._open_bytes -= row.size
-        row.size = row.advised_size = 0
+        row.size = 0
+        row.advised_size = 0
         row.commands = 0
         row.history = []
         row.activities = {}

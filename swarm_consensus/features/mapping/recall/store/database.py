@@ -105,7 +105,8 @@ class MemoryStore:
         # LRU cache by word: the last memory covered, and the memories that contain the word.
         self._postings: dict[str, tuple[int, Array]] = {}
         self._embedder = embedder
-        self._limits = self._automatic_limits = MemoryLimits(count_max, bytes_max // 2)
+        self._limits = MemoryLimits(count_max, bytes_max // 2)
+        self._automatic_limits = self._limits
         # Only a new note evicts notes, so that its author can be told.
         self._has_new_notes = False
         self._merger = TermMerger()
