@@ -57,7 +57,9 @@ def test_killed_process_has_the_signal_as_exit_code():
 
 
 def test_interrupt_works_when_tests_run_in_the_background():
-    sleeper = [sys.executable, '-c', "print('up', flush=True); import time; time.sleep(600)"]
+    # Python handles a signal that comes just before a sleep only after that sleep.
+    program = "import time\nprint('up', flush=True)\nwhile True: time.sleep(0.05)"
+    sleeper = [sys.executable, '-c', program]
     before = signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
         heed_interrupts()

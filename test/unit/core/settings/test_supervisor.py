@@ -36,20 +36,20 @@ def end(*_):
     sys.exit(0)
 signal.signal(signal.SIGINT, end)
 print('ready', flush=True)
-while True: time.sleep(60)
+while True: time.sleep(0.1)
 """
 STUBBORN = """
 import signal, time
 signal.signal(signal.SIGINT, signal.SIG_IGN)
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
 print('ready', flush=True)
-while True: time.sleep(60)
+while True: time.sleep(0.1)
 """
 # Installs no signal handlers, like most nodes.
 PLAIN = """
 import time
 print('ready', flush=True)
-while True: time.sleep(60)
+while True: time.sleep(0.1)
 """
 # Simulates slow imports, and unblocks signals only after installing its handler.
 SLOW = """
@@ -58,7 +58,7 @@ print('imports', flush=True)
 time.sleep(0.5)
 signal.signal(signal.SIGINT, lambda *_: sys.exit(0))
 signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT, signal.SIGTERM})
-while True: time.sleep(60)
+while True: time.sleep(0.1)
 """
 # Starts a child process; both run until they are stopped.
 PARENT = """
@@ -66,7 +66,7 @@ import signal, subprocess, sys, time
 signal.signal(signal.SIGINT, lambda *_: sys.exit(0))
 child = subprocess.Popen([sys.executable, '-c', 'import time; time.sleep(600)'])
 print(child.pid, flush=True)
-while True: time.sleep(60)
+while True: time.sleep(0.1)
 """
 
 
