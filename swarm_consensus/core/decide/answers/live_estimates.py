@@ -7,6 +7,7 @@ read and a subscriber get the same, and publishes an *update* if that has change
 
 - A value stays within the tolerance of the revision's. Its margin includes whatever is left.
 - A margin includes the drift since the measurements (core/decide/fusion/drift.py), and some room.
+  The room follows the table's last steps: an error that is only a bias needs none.
 - The numbers stay until that room is used up, or they are much too wide. So noise gives few
   updates, and there is at most one in UPDATE_NS_MIN.
 - An answer is DECIDED only while its revision is, and all its margins are within the tolerance.
@@ -38,6 +39,8 @@ UPDATE_NS_MIN = 100 * MILLISECOND
 # lag. The second also allows for a speed that has grown since it was measured.
 NOISE_ROOM = 1.25
 LAG_ROOM = 2.0
+# The room for noise is at most the largest recent step. Each table lowers a step's weight.
+STEP_DECAY = 0.8
 # An interval stays while it includes the lag, and this part of the table's interval. It also grows
 # with the table's, unless that alone would cost the status DECIDED.
 NOISE_PART_MIN = 0.7
@@ -50,11 +53,12 @@ _WAIT_S_MAX = 3600.0
 
 
 class _Measured(NamedTuple):
-    """What the newest table says about one number."""
+    """What the newest table says about one number, and its largest recent step."""
 
     quantity: Quantity
     estimate: NumberEstimate
     drift: Drift
+    step: float
 
 
 @value
@@ -82,6 +86,7 @@ class _Checked:
 
     held: _Held
     basis: _Basis
+    table: Sequence[_Measured]
     due_ns: int | None
 
     def is_due(self, now_ns: int) -> bool:
@@ -114,7 +119,7 @@ class LiveEstimates:
         before = self._checked.get(subject)
         checked = before
         if checked is None or checked.basis != basis or checked.is_due(now_ns):
-            checked = _check(None if before is None else before.held, basis, policy, now_ns)
+            checked = _check(before, basis, policy, now_ns)
         if checked is None:
             return decision
         self._checked[subject] = checked
@@ -144,19 +149,32 @@ class LiveEstimates:
         self.timers.cancel(subject)
 
 
-def _check(held: _Held | None, basis: _Basis, policy: Policy, now_ns: int) -> _Checked | None:
+def _check(before: _Checked | None, basis: _Basis, policy: Policy, now_ns: int) -> _Checked | None:
     """Keep or replace the numbers; None if the basis is from another swarm.yaml."""
     decided, newest, drifts = basis
     estimates = estimates_for(policy.numbers, newest)
     if not len(estimates_for(policy.numbers, decided)) == len(estimates) == len(drifts) > 0:
         return None
-    table = list(map(_Measured, quantities_at(policy.numbers, estimates), estimates, drifts))
+    steps = [estimate.margin for estimate in estimates]
+    if before is not None and len(before.table) == len(estimates):
+        steps = list(map(_recent_step, before.table, estimates))
+    quantities = quantities_at(policy.numbers, estimates)
+    table = list(map(_Measured, quantities, estimates, drifts, steps))
     new = _new_numbers(decided, table, now_ns)
-    if held is not None and held.decided == decided:
-        kept = _Checked(held, basis, _due_ns(held, new, table, policy.deadline_ns))
+    if before is not None and before.held.decided == decided:
+        held = before.held
+        kept = _Checked(held, basis, table, _due_ns(held, new, table, policy.deadline_ns))
         if not kept.is_due(now_ns):
             return kept
-    return _Checked(new, basis, _due_ns(new, new, table, policy.deadline_ns))
+    return _Checked(new, basis, table, _due_ns(new, new, table, policy.deadline_ns))
+
+
+def _recent_step(before: _Measured, estimate: NumberEstimate) -> float:
+    """Return the farthest that an end of the interval has moved between two recent tables."""
+    if estimate == before.estimate:
+        return before.step
+    moved = before.quantity.distance(before.estimate.value, estimate.value)
+    return max(moved + abs(estimate.margin - before.estimate.margin), STEP_DECAY * before.step)
 
 
 def _new_numbers(decided: str, table: Sequence[_Measured], now_ns: int) -> _Held:
@@ -166,13 +184,14 @@ def _new_numbers(decided: str, table: Sequence[_Measured], now_ns: int) -> _Held
 
 
 def _new_estimate(decided: NumberEstimate, measured: _Measured, now_ns: int) -> NumberEstimate:
-    quantity, estimate, drift = measured
+    quantity, estimate, drift, step = measured
     offset = quantity.difference(estimate.value, decided.value)
     excess = max(0.0, abs(offset) - quantity.tolerance)
     number = estimate.value - math.copysign(excess, offset)
     lag = drift.lag(now_ns + UPDATE_NS_MIN)
     least = excess + max(estimate.margin, NOISE_PART_MIN * estimate.margin + lag)
-    margin = excess + math.hypot(NOISE_ROOM * estimate.margin, LAG_ROOM * lag)
+    with_room = min(NOISE_ROOM * estimate.margin, estimate.margin + step)
+    margin = excess + math.hypot(with_room, LAG_ROOM * lag)
     if least <= quantity.tolerance:
         # The room alone must not cost the status DECIDED.
         margin = max(least, min(margin, quantity.tolerance / _ROUNDING))
@@ -187,7 +206,7 @@ def _due_ns(held: _Held, new: _Held, table: Sequence[_Measured], deadline_ns: in
     if held.reason and not new.reason:
         # The wait keeps the status from flapping near the tolerance.
         times_ns.append(held.since_ns + deadline_ns)
-    for old, other, (quantity, estimate, drift) in zip(
+    for old, other, (quantity, estimate, drift, _) in zip(
         parse_estimates(held.choice), parse_estimates(new.choice), table, strict=True
     ):
         if old.margin > WIDTH_RATIO_MAX * other.margin:
@@ -211,7 +230,7 @@ def _due_ns(held: _Held, new: _Held, table: Sequence[_Measured], deadline_ns: in
 
 def _imprecision(estimates: Sequence[NumberEstimate], table: Sequence[_Measured]) -> str:
     """Describe the first interval that exceeds its tolerance."""
-    for estimate, (quantity, _, drift) in zip(estimates, table, strict=True):
+    for estimate, (quantity, _, drift, _) in zip(estimates, table, strict=True):
         if estimate.margin > quantity.tolerance:
             reason = quantity.describe_margin(estimate.margin)
             if drift.speed_per_s:
