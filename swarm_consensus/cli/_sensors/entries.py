@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS, pose_deviations
+from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS
 from swarm_consensus.core.base.graph.topic_names import resolve_topic
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.problems import PerceptionError, Problems
@@ -99,11 +99,12 @@ class SensorEntry:
             for topic in transform_topics(name, resolve):
                 self.inputs[resolve(topic), TRANSFORMS] = partial(feed.take, topic, name != TF)
 
-        def take_pose(data: bytes) -> None:
+        def take_pose(topic: str, data: bytes) -> None:
             pose = deserialized(POSE, data, sole_type(POSE, [POSE])).pose
-            reader.frame.pose_deviations = pose_deviations(pose.covariance)
+            reader.frame.take_pose(topic, pose.covariance)
 
-        self.inputs |= {(resolve(topic), POSE): take_pose for topic in POSE_TOPICS}
+        for topic in POSE_TOPICS:
+            self.inputs[resolve(topic), POSE] = partial(take_pose, topic)
 
 
 def recorded_readings(

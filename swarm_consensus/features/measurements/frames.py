@@ -21,7 +21,11 @@ from swarm_consensus.core.base.geometry.transforms import (
     base_frames,
     is_named,
 )
-from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
+from swarm_consensus.core.base.geometry.uncertainty import (
+    MOVING_DEVIATIONS,
+    pose_deviations,
+    preferred_pose_topic,
+)
 from swarm_consensus.inference.fields.paths import FieldStep, stamp_ns_of
 from swarm_consensus.inference.fields.validity import FieldError, kind_of
 
@@ -63,17 +67,21 @@ def geometry_of(steps: Sequence[FieldStep]) -> FramedPart | None:
 
 
 class SharedFrame:
-    """
-    The frame of a subject, as one robot knows it. The owner feeds `transforms`.
-
-    :ivar pose_deviations: those of the robot's position in m, and of its heading in rad.
-    """
+    """The frame of a subject, as one robot knows it. The owner feeds `transforms`."""
 
     def __init__(self, frame: str, robot: str) -> None:
         self._frame = frame.lstrip('/')
         self._base_frames = base_frames(robot, '')
         self.transforms = TransformBuffer()
-        self.pose_deviations = MOVING_DEVIATIONS
+        # Those of the robot's position in m, and of its heading in rad.
+        self._pose_deviations = MOVING_DEVIATIONS
+        self._pose_topic = ''
+
+    def take_pose(self, topic: str, covariance: Sequence[float]) -> None:
+        """Take the covariance of the robot's pose from one of `POSE_TOPICS`."""
+        self._pose_topic = preferred_pose_topic(self._pose_topic, topic)
+        if topic == self._pose_topic:
+            self._pose_deviations = pose_deviations(covariance)
 
     def transform_of(self, geometry: FramedPart, arrival_ns: int) -> Transform:
         """
@@ -145,7 +153,7 @@ class SharedFrame:
         if base := self._base_of(frame):
             stamp_ns = self.transforms.newest_ns(self.transforms.path_to_root(base)) or arrival_ns
             pivot = self.transforms.lookup(self._frame, base, stamp_ns).translation
-        position_m, heading = self.pose_deviations
+        position_m, heading = self._pose_deviations
         return AddedDeviations(
             math.hypot(position_m, heading * math.dist(place[:2], pivot[:2])), heading
         )

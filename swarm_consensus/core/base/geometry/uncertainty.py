@@ -16,6 +16,11 @@ _EXCESS_M = 0.05
 _HALF_EXCESS_M = 0.2
 
 
+def preferred_pose_topic(current: str, received: str) -> str:
+    """Return the topic whose poses count after a message; `current` is '' before the first."""
+    return min(current or received, received, key=POSE_TOPICS.index)
+
+
 def pose_deviations(covariance: Sequence[float]) -> tuple[float, float]:
     """Return the deviations of a robot's position and heading, given its 6 x 6 covariance."""
     xx, xy, yy, yaw = (float(covariance[index]) for index in (0, 1, 7, 35))

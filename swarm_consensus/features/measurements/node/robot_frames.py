@@ -14,7 +14,7 @@ from rclpy.qos import QoSProfile
 from rclpy.serialization import deserialize_message
 
 from swarm_consensus.core.base.geometry.transforms import NoTransformError
-from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS, pose_deviations
+from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
@@ -41,7 +41,6 @@ class RobotFrames:
         self._subscribed_s: float | None = None
         self._subscriptions: list[Any] = []
         self._poses: list[MatchedSubscription] = []
-        self._pose_topic = ''
 
     @property
     def is_starting(self) -> bool:
@@ -110,7 +109,4 @@ class RobotFrames:
         return MatchedSubscription(self._node, topic, kinds, take, Problems(), self._group)
 
     def _on_pose(self, topic: str, kind: type, data: bytes) -> None:
-        if self._pose_topic in ('', topic) or topic == POSE_TOPICS[0]:
-            self._pose_topic = topic
-            covariance = deserialize_message(data, kind).pose.covariance
-            self._reader.frame.pose_deviations = pose_deviations(covariance)
+        self._reader.frame.take_pose(topic, deserialize_message(data, kind).pose.covariance)

@@ -27,7 +27,7 @@ from sensor_msgs.msg import CameraInfo, LaserScan
 
 from swarm_consensus.core.base.geometry.occupancy import FREE
 from swarm_consensus.core.base.geometry.transforms import NoTransformError
-from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS
+from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS, preferred_pose_topic
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.ros.managed import ManagedNode
@@ -187,8 +187,8 @@ class ZoneTopics:
         )
 
     def _on_pose(self, topic: str, kind: type, data: bytes) -> None:
-        if self._pose_topic in ('', topic) or topic == POSE_TOPICS[0]:
-            self._pose_topic = topic
+        self._pose_topic = preferred_pose_topic(self._pose_topic, topic)
+        if topic == self._pose_topic:
             self._surroundings.set_covariance(deserialize_message(data, kind).pose.covariance)
 
     def _use_waiting_images(self) -> None:

@@ -1,17 +1,19 @@
 """Three real robots decide from an IMU's windows, a latched gauge, a bumper and transforms."""
 
 from contextlib import contextmanager
+from itertools import starmap, zip_longest
 import json
 import math
 import threading
 from types import SimpleNamespace
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
-from geometry_msgs.msg import PointStamped, TransformStamped
+from geometry_msgs.msg import Point, PointStamped, PoseStamped, TransformStamped
+from nav_msgs.msg import Odometry
 import numpy as np
 import pytest
 from rclpy.duration import Duration
-from sensor_msgs.msg import Imu, Range
+from sensor_msgs.msg import FluidPressure, Illuminance, Imu, Range, RelativeHumidity, Temperature
 from std_msgs.msg import Bool, Float64
 from swarm_testing.commands import swarm
 from swarm_testing.finding_codes import produces
@@ -19,12 +21,15 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses, names
+from swarm_testing.sensor_messages import INVALID, MAP, battery, fix, imu, pose, ranger
 from swarm_testing.smoke_swarms import wait_until_ready
 from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import findings_from_text
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
+from swarm_consensus.msg import Decision, Measurement
 
 ROBOTS = names(3)
 FILE = """
@@ -37,6 +42,7 @@ robots:
       - {subject: sonar, topic: range, deviation: 0.02}
       - {subject: bump, topic: bumper, accuracy: 0.99}
       - {subject: target, topic: sighting, deviation: 0.1}
+{ENTRIES}
   - robot_2
   - robot_3
 inference:
@@ -52,8 +58,39 @@ subjects:
   sonar: {numbers: [distance], tolerance: 0.1, quorum: 1}
   bump: {labels: [clear, hit], quorum: 1}
   target: {numbers: [x, y], tolerance: 1, quorum: 1}
+{SUBJECTS}
 """
+# A valid message of each standard type, and its numbers.
+STANDARD = [
+    (fix(), 'latitude, longitude, altitude'),
+    (imu(), 'roll, yaw'),
+    (ranger(1.5), 'distance'),
+    (Temperature(temperature=20.0), 'celsius'),
+    (RelativeHumidity(relative_humidity=0.5), 'share'),
+    (FluidPressure(fluid_pressure=1e5), 'pascal'),
+    (Illuminance(illuminance=300.0), 'lux'),
+    (battery(), 'voltage, percentage'),
+    (PointStamped(header=MAP, point=Point(x=1.0)), 'x'),
+    *((message, 'x, yaw') for message in (pose(), pose(PoseStamped), pose(Odometry))),
+]
 SAMPLES = 20
+
+
+def name_of(message):
+    return type(message).__name__.lower()
+
+
+def swarm_text(model):
+    entries = [
+        f'      - {{subject: {name_of(x)}, topic: standard/{name_of(x)}, deviation: 0.1}}'
+        for x, _ in STANDARD
+    ]
+    subjects = [
+        f'  {name_of(x)}: {{numbers: [{numbers}], tolerance: 20, quorum: 1}}'
+        for x, numbers in STANDARD
+    ]
+    text = FILE.replace('{ENTRIES}', '\n'.join(entries)).replace('{SUBJECTS}', '\n'.join(subjects))
+    return text.replace('MODEL', str(model))
 
 
 @pytest.fixture(scope='module')
@@ -64,7 +101,7 @@ def site(tmp_path_factory):
     weights[:, :, 1] = np.array([[10], [-1]]) / SAMPLES
     model = linear_model(directory / 'floor.onnx', [1, 2, SAMPLES], weights.reshape(-1, 2))
     with shared_processes(directory) as group:
-        robots = RobotProcesses.from_text(group, directory, FILE.replace('MODEL', str(model)))
+        robots = RobotProcesses.from_text(group, directory, swarm_text(model))
         robots.start_all()
         wait_until_ready(robots)
         with NodeProbe('/') as probe:
@@ -126,16 +163,49 @@ def status_when(site, text):
 @produces('window-unusable')
 def test_robots_classify_windows_of_an_imu_but_not_at_a_wrong_rate(site):
     topics = [f'/{robot}/imu' for robot in ROBOTS]
-    imu = Imu()
-    imu.linear_acceleration.z = 9.8
-    with driver(site.probe, topics, imu):
+    sample = Imu()
+    sample.linear_acceleration.z = 9.8
+    with driver(site.probe, topics, sample):
         decided('floor', 'level')
-        imu.linear_acceleration.x = 2.0
+        sample.linear_acceleration.x = 2.0
         answer_when('floor', lambda x: x['choice'] == 'ramp' and x['voters'] == ROBOTS)
-    with driver(site.probe, topics, imu, period_s=0.1):
+    with driver(site.probe, topics, sample, period_s=0.1):
         status = status_when(site, 'they have 10 Hz, but the model takes 20 in 1 s')
         findings_from_text(next(pair.value for pair in status.values if pair.key == 'findings'))
         answer_when('floor', lambda x: x['status'] != 'DECIDED' and 'wrong rate' in x['reason'])
+
+
+def test_only_the_valid_message_of_each_standard_type_is_decided(site):
+    probe = site.probe
+    measured = probe.collect(Measurement, '/robot_1/measurement', 100)
+    answers = probe.collect(Decision, '/robot_2/decision', 100)
+    publishers = {
+        name_of(x): probe.publisher(type(x), f'/robot_1/standard/{name_of(x)}', reliable_qos(100))
+        for x, _ in STANDARD
+    }
+
+    def decided_subjects():
+        return {x.subject for x in answers if x.status == Status.DECIDED} & set(publishers)
+
+    def publish_until(messages, condition):
+        def publish():
+            for message in messages:
+                publishers[name_of(message)].publish(message)
+            probe.turn(0.2)
+
+        wait_until(publish, lambda _: condition())
+
+    def is_reported(message, _, cause):
+        statuses = (status for array in site.diagnostics for status in array.status)
+        return any(x.name.endswith(f' {name_of(message)}') and cause in x.message for x in statuses)
+
+    # A node takes only the newest message, so each one is repeated until its cause is reported.
+    for batch in zip_longest(*([x for x in INVALID if name_of(x[0]) == y] for y in publishers)):
+        cases = list(filter(None, batch))
+        site.diagnostics.clear()
+        publish_until([x[0] for x in cases], lambda cases=cases: all(starmap(is_reported, cases)))
+    assert not decided_subjects() and not [x for x in measured if x.subject in publishers]
+    publish_until([x for x, _ in STANDARD], lambda: decided_subjects() == set(publishers))
 
 
 def test_latched_values_hold_while_their_publisher_lives(site):

@@ -2,29 +2,23 @@
 
 import math
 
-from geometry_msgs.msg import (
-    Point,
-    PointStamped,
-    PoseStamped,
-    PoseWithCovarianceStamped,
-    Quaternion,
-    TwistWithCovarianceStamped,
-)
+from geometry_msgs.msg import Point, PointStamped, PoseStamped, TwistWithCovarianceStamped
 from nav_msgs.msg import Odometry
 import numpy as np
 import pytest
-from sensor_msgs.msg import (
-    BatteryState,
-    FluidPressure,
-    Illuminance,
-    Imu,
-    NavSatFix,
-    NavSatStatus,
-    Range,
-    RelativeHumidity,
-    Temperature,
-)
+from sensor_msgs.msg import FluidPressure, Illuminance, RelativeHumidity, Temperature
 from std_msgs.msg import Bool, Header, Int32, String
+from swarm_testing.sensor_messages import (
+    INVALID,
+    MAP,
+    NAN,
+    about_z,
+    battery,
+    fix,
+    imu,
+    pose,
+    ranger,
+)
 
 from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.base.problems import PerceptionError
@@ -38,9 +32,6 @@ from swarm_consensus.inference.fields.validity import (
     WrongFieldError,
 )
 
-NAN = math.nan
-INF = math.inf
-MAP = Header(frame_id='map')
 DEGREE_M = 111_320
 UPSIDE_DOWN = (1.0, 0.0, 0.0, 0.0)
 
@@ -48,58 +39,6 @@ UPSIDE_DOWN = (1.0, 0.0, 0.0, 0.0)
 def reader(numbers, **keys):
     angles = [name for name in numbers.split() if name in ROTATION_AXES]
     return topic_reader({'topic': 'sensor', 'numbers': numbers.split(), 'angles': angles, **keys})
-
-
-def about_z(yaw):
-    return (0.0, 0.0, math.sin(yaw / 2), math.cos(yaw / 2))
-
-
-def rotation(parts):
-    return Quaternion(**dict(zip('xyzw', parts, strict=True)))
-
-
-def fix(status=0, latitude=60.0, longitude=11.5, variances=(4.0, 9.0, 25.0), kind=2, altitude=5.0):
-    return NavSatFix(
-        status=NavSatStatus(status=status),
-        latitude=latitude,
-        longitude=longitude,
-        altitude=altitude,
-        position_covariance=np.diag(variances).ravel(),
-        position_covariance_type=kind,
-    )
-
-
-def imu(parts=None, variances=(0.01, 0.04, 0.09), frame='base_link'):
-    return Imu(
-        header=Header(frame_id=frame),
-        orientation=rotation(parts or about_z(1.0)),
-        orientation_covariance=np.diag(variances).ravel(),
-    )
-
-
-def ranger(distance, least=0.1, most=4.0):
-    return Range(range=distance, min_range=least, max_range=most, variance=0.25)
-
-
-def battery(**fields):
-    return BatteryState(**{'present': True, 'voltage': 12.0, 'percentage': 0.5, **fields})
-
-
-def pose(
-    kind=PoseWithCovarianceStamped,
-    x=2.0,
-    parts=None,
-    variances=(0.04, 1, 0, 0, 0, 0.01),
-    frame='map',
-):
-    message = kind(header=Header(frame_id=frame))
-    inner = message.pose
-    if kind is not PoseStamped:
-        inner.covariance = np.diag(np.array(variances, float)).ravel()
-        inner = inner.pose
-    inner.position.x = x
-    inner.orientation = rotation(parts or about_z(0.5))
-    return message
 
 
 @pytest.mark.parametrize(
@@ -151,44 +90,6 @@ def test_covariance_of_a_fix_is_never_taken_for_degrees():
     keys = {'fields': ['latitude', 'longitude'], 'variance_fields': ['position_covariance[0]']}
     _, deviations = reader('lat lon', **keys).read(fix())
     assert deviations == pytest.approx([3 / DEGREE_M, 4 / DEGREE_M], rel=1e-5)
-
-
-INVALID = [
-    *((fix(status), 'latitude', 'no fix') for status in (-2, -1)),
-    (fix(latitude=0.0, longitude=0.0), 'altitude', 'no fix'),
-    (fix(latitude=NAN), 'longitude', 'is invalid'),
-    (fix(latitude=4807.0), 'latitude', 'is invalid'),
-    (fix(altitude=NAN), 'altitude', 'is nan'),
-    (fix(variances=(NAN, NAN, NAN)), 'latitude', 'is unknown'),
-    (imu(variances=(-1.0, 0.0, 0.0)), 'yaw', 'does not give'),
-    (Imu(), 'yaw', 'default value'),
-    (imu((0.0, 0.0, 0.0, 0.0)), 'yaw', 'not a rotation'),
-    (imu((NAN, 0.0, 0.0, 1.0)), 'roll', 'not a rotation'),
-    (imu(variances=(0.1, 0.1, INF)), 'yaw', 'is unknown'),
-    *((ranger(distance), 'd', 'no reading') for distance in (NAN, 0.0)),
-    *((ranger(distance), 'd', 'nothing is in range') for distance in (INF, 4.0, 5.0)),
-    *((ranger(distance), 'd', 'too close') for distance in (-INF, 0.05, -1.0)),
-    (ranger(-INF, 0.5, 0.5), 'd', 'too close'),
-    *((Temperature(temperature=x), 'air', 'no reading') for x in (-300.0, -127.0)),
-    (Temperature(temperature=NAN), 'air', 'is nan'),
-    (Temperature(temperature=20.0, variance=-1.0), 'air', 'is unknown'),
-    *((RelativeHumidity(relative_humidity=x), 'air', '0 to 1') for x in (45.0, -0.1, NAN)),
-    *((FluidPressure(fluid_pressure=x), 'air', 'above 0') for x in (0.0, -1.0, NAN)),
-    *((Illuminance(illuminance=x), 'light', '0 or more') for x in (-1.0, NAN)),
-    (Illuminance(illuminance=INF), 'light', 'is inf'),
-    (battery(present=False), 'voltage', 'no battery'),
-    (battery(percentage=NAN), 'percentage', 'does not give'),
-    (battery(percentage=85.0), 'percentage', '0 to 1'),
-    (battery(voltage=0.0), 'voltage', 'above 0'),
-    (PointStamped(header=MAP, point=Point(x=NAN)), 'x', 'is nan'),
-    (PointStamped(), 'x', 'no frame_id'),
-    (pose(PoseStamped, parts=(0.0, 0.0, 0.0, 0.0)), 'yaw', 'not a rotation'),
-    (pose(variances=(-1, 0, 0, 0, 0, 0)), 'x', 'is unknown'),
-    (pose(Odometry, frame='odom'), 'x', 'robots do not share the frame odom'),
-    (pose(frame='robot_1/base_link'), 'yaw', 'robots do not share'),
-    (pose(frame='world'), 'x', 'or set `frame`'),
-    (imu(frame='imu_link'), 'yaw', 'mounting of the IMU is unknown'),
-]
 
 
 @pytest.mark.parametrize(('message', 'numbers', 'cause'), INVALID)
@@ -246,6 +147,13 @@ def test_point_of_a_moving_robot_gains_the_error_of_its_localisation():
         position_m, heading = MOVING_DEVIATIONS
         assert values == pytest.approx([112, 0])
         assert deviations == pytest.approx([math.hypot(0.1, position_m, 10 * heading), 0.1])
+
+
+def test_pose_of_amcl_counts_once_it_has_had_one():
+    frame = reader('x').frame
+    for topic, deviation, counted in (('pose', 1, 1), ('amcl_pose', 2, 2), ('pose', 3, 2)):
+        frame.take_pose(topic, np.eye(6).ravel() * deviation**2)
+        assert frame._pose_deviations == (counted, counted)
 
 
 @pytest.mark.parametrize(
