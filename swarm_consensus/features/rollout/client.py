@@ -25,6 +25,7 @@ from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.rollout.agreement import disagreement
 from swarm_consensus.features.rollout.messages import (
+    ON_TRIAL,
     TRIAL_S,
     UPLOAD_INCOMPLETE,
     ModelListing,
@@ -41,7 +42,7 @@ if TYPE_CHECKING:
 POLL_S = 0.5
 # The robots report within about two seconds of the first listing.
 REPORTS_S = 10.0
-# A push stops waiting for the decision once its robot has not answered for this long.
+# A push ends once its robot has not answered for this long.
 SILENT_S = 10.0
 _NOT_SEEN = 'its decision was not seen; list the models'
 _Request = ChangeModel.Request
@@ -220,6 +221,10 @@ class _Push:
             await loop.sleep(0.0)
         file = bundle.describe(blobs)
         begun = await self._begin(calls, bundle, file, holds=self.holds)
+        if begun.reason == ON_TRIAL and self._awaits_confirmation(found):
+            # The robot or the program that was to answer may be gone.
+            await calls._change(_Request.CANCEL, self.model, self.timeout_s)
+            begun = await self._begin(calls, bundle, file, holds=self.holds)
         if not begun.done:
             return begun
         if begun.revision == found.choice(self.model).revision:
@@ -246,6 +251,13 @@ class _Push:
     def _runners_up(self, found: ModelListing) -> list[ModelRunner]:
         return [x for x in found.runners if x.model == self.model and x.robot not in found.away]
 
+    def _awaits_confirmation(self, found: ModelListing) -> bool:
+        """Return whether all live robots have tried the file on trial, and it disagrees."""
+        choice = found.choice(self.model)
+        is_tried = all(each.tried == choice.candidate for each in self._runners_up(found))
+        warning = disagreement(found.runners, self.model, choice.candidate)
+        return choice.on_trial and is_tried and bool(warning)
+
     async def _begin(
         self, calls: Any, bundle: ModelBundle, file: PushedFile, *, holds: bool
     ) -> RolloutOutcome:
@@ -255,9 +267,10 @@ class _Push:
         if begun.reason != UPLOAD_INCOMPLETE:
             return begun
         uploaded_bytes = 0
+        timeout_s = min(self.timeout_s, SILENT_S)
         for data, leaves in bundle.uploads():
             outcome: RolloutOutcome = await calls._change(
-                _Request.UPLOAD, self.model, self.timeout_s, data=octets(data), leaves=leaves
+                _Request.UPLOAD, self.model, timeout_s, data=octets(data), leaves=leaves
             )
             if not outcome.done:
                 return RolloutOutcome(Status.REFUSED, f'the upload has failed: {outcome.reason}')
@@ -299,9 +312,9 @@ class _Push:
             self.on_progress(PushProgress(1.0, found))
             if (outcome := self._outcome(found, revision)) is not None:
                 return outcome
-            warning = disagreement(found.runners, self.model, revision)
-            is_tried = all(each.tried == revision for each in self._runners_up(found))
-            if holds and warning and is_tried:
+            is_known = found.choice(self.model).candidate == revision
+            if holds and is_known and self._awaits_confirmation(found):
+                warning = disagreement(found.runners, self.model, revision)
                 return RolloutOutcome(Status.UNKNOWN, '', revision, warning)
             if self.deadline_s is None and len(file.blobs) > 1 and found.status.answered:
                 # The robot's rate may give a later deadline, at which the leader ends the trial.

@@ -18,6 +18,7 @@ from swarm_consensus.inference.pushed.offers import RunnerStatus
 UPLOAD_CHUNKS_MAX = 8
 # The client answers this refusal of a push with an upload.
 UPLOAD_INCOMPLETE = 'the upload is incomplete; push the file again'
+ON_TRIAL = 'another file is on trial; wait, or run `swarm models cancel`'
 NO_HOLDER = 'no robot that is up has the file'
 # The default deadline for a model of up to 64 MiB.
 SINGLE_BLOB_DEADLINE_S = 1800.0

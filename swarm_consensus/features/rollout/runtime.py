@@ -64,7 +64,7 @@ ROLLOUT = OperationKind(
     outcome=RolloutResult,
     done=RolloutStatus.DONE,
     reasons={
-        RolloutStatus.ON_TRIAL: 'another file is on trial; wait, or run `swarm models cancel`',
+        RolloutStatus.ON_TRIAL: messages.ON_TRIAL,
         RolloutStatus.NO_TRIAL: 'no file of this model is on trial',
         RolloutStatus.NEVER_CHANGED: 'no file was ever adopted for this model',
         RolloutStatus.FULL: 'there are too many models',

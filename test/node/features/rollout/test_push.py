@@ -174,8 +174,18 @@ def test_split_model_keeps_the_preprocessing_and_disagreement_needs_consent(
             push = partial(client.rollout.push, 'signs', first, settings=settings, timeout=WAIT_S)
             return [await push(), await push(confirm=confirm), await push(confirm=confirm)]
 
+    async def leave_question_open():
+        async def crash(warning):
+            raise ConnectionError
+
+        other = classifier(tmp_path / 'other.onnx', [[0, 5], [5, 0]])
+        async with SwarmClient.connect('robot_2') as client:
+            with pytest.raises(ConnectionError):
+                await client.rollout.push('signs', other, confirm=crash, timeout=WAIT_S)
+
     from_script = f'push signs {first} --set scale=-1 --set mean=[2]'
     assert 'pass --accept-disagreement' in models(from_script, 1)
+    asyncio.run(leave_question_open())
     assert models(f'{from_script} --accept-disagreement').count('runs first.onnx') == 3
     models('rollback signs --original')
     wait_for_choice('stop')
