@@ -146,7 +146,7 @@ class ControlServices(NodePart):
             partial(TaskResponse, 0),
         )
         arguments = {'name': request.name, 'why': request.why}
-        if not isinstance(operation, ParkAll) and operation.place is not None:
+        if isinstance(operation, OrderRobot | SetLocation) and operation.place is not None:
             arguments['place'] = operation.place.position
         audit_change(self._context, _OPERATIONS[request.operation], arguments, answer.status)
         if isinstance(operation, SetLocation):

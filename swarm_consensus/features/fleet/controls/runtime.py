@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
+from typing import TypeGuard
 import zlib
 
 from swarm_consensus.core.base.units import SECOND
@@ -31,12 +32,15 @@ from swarm_consensus.features.fleet.controls.votes import kept_votes_warning
 from swarm_consensus.features.fleet.missions.protocol.state import with_missions
 from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
 from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.protocol.control_values import (
     ConfirmStep,
     ControlResult,
+    DropLocation,
     OrderRobot,
     ParkAll,
     RobotAction,
+    SetLocation,
 )
 from swarm_consensus.features.fleet.tasks.protocol.directive import ParkingState
 from swarm_consensus.features.fleet.tasks.protocol.explanations import UNKNOWN
@@ -93,6 +97,8 @@ class ControlFeature(Feature):
             if _is_release(request.operation):
                 kind = self._release
                 self._note_release(request, now_ns)
+            if self._removes_added_location(request.operation):
+                request = replace(request, operation=DropLocation(request.operation.name))
             self._core.proposals.request(kind, request, now_ns, outputs, refusal)
         elif isinstance(request, messages.FleetListRequest):
             outputs.append(
@@ -104,6 +110,12 @@ class ControlFeature(Feature):
             self._alarm.on_false()
         elif self._alarm.on_true(now_ns):
             self._check_due_ns = now_ns
+
+    def _removes_added_location(self, operation: object) -> TypeGuard[SetLocation]:
+        if not isinstance(operation, SetLocation) or operation.place is not None:
+            return False
+        of_file = self._core.config.of(SiteSettings).named()
+        return all(each.name != operation.name for each in of_file)
 
     def _note_release(self, request: messages.ControlRequest, now_ns: int) -> None:
         self._release_warning = self._alarm.release_warning(now_ns)

@@ -25,6 +25,7 @@ from swarm_consensus.features.fleet.tasks.protocol.control_values import (
     ControlCommand,
     ControlImage,
     ControlResult,
+    DropLocation,
     MissionSignals,
     OrderProgress,
     OrderRobot,
@@ -45,7 +46,7 @@ from swarm_consensus.features.fleet.tasks.protocol.operations import (
 from swarm_consensus.features.fleet.tasks.protocol.operator_controls import location_at
 from swarm_consensus.features.fleet.tasks.protocol.record import TaskRecord
 
-# Part of the state machine. Removed locations count too, since swarm.yaml may have their names.
+# Part of the state machine. The removed locations of swarm.yaml count too.
 LOCATIONS_MAX = 10_000
 UNCONFIRMED = 'it waits for a confirmation'
 
@@ -173,6 +174,8 @@ class ControlTable(ReplicatedType):
                 status = self._note_progress(state.index, operation)
             case SetLocation():
                 status = self._set_location(operation)
+            case DropLocation():
+                status = self._drop_location(operation.name)
             case AddTaskWithTerms():
                 status = self._add(state, operation, perform)
             case ConfirmStep():
@@ -221,6 +224,10 @@ class ControlTable(ReplicatedType):
         if row.name not in self.locations and len(self.locations) >= LOCATIONS_MAX:
             return TaskResultStatus.FULL
         self.locations = {**self.locations, row.name: row}
+        return TaskResultStatus.DONE
+
+    def _drop_location(self, name: str) -> TaskResultStatus:
+        self.locations = {other: row for other, row in self.locations.items() if other != name}
         return TaskResultStatus.DONE
 
     def _add(

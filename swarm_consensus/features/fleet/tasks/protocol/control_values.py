@@ -87,6 +87,13 @@ class SetLocation:
 
 
 @value
+class DropLocation:
+    """Operation: remove a location that swarm.yaml does not have, so that it needs no row."""
+
+    name: _Id
+
+
+@value
 class TaskTerms:
     """The robot that must do a task, or ''; and the steps that a person must confirm."""
 
@@ -145,7 +152,7 @@ class MissionSignals:
 
 
 TermsOperation = AddTaskWithTerms | ConfirmStep
-OperatorOperation = OrderRobot | ParkAll | SetLocation
+OperatorOperation = OrderRobot | ParkAll | SetLocation | DropLocation
 ControlOperation = OperatorOperation | TermsOperation | OrderProgress | MissionSignals
 _KINDS = Kinds(
     (
@@ -156,6 +163,7 @@ _KINDS = Kinds(
         (5, AddTaskWithTerms),
         (6, ConfirmStep),
         (7, MissionSignals),
+        (8, DropLocation),
     )
 )
 

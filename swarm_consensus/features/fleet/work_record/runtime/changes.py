@@ -32,6 +32,7 @@ from swarm_consensus.features.fleet.search.protocol.operations import SearchComm
 from swarm_consensus.features.fleet.tasks.protocol.control_values import (
     AddTaskWithTerms,
     ConfirmStep,
+    DropLocation,
     OrderRobot,
     ParkAll,
     SetLocation,
@@ -155,7 +156,7 @@ def _control(operation: object) -> ControlEntry | None:
             return ControlEntry(action=action.name, name=robot, at=_title(place), reason=why)
         case ParkAll(parked=parked, why=why):
             return ControlEntry(action='PARK_ALL' if parked else 'RELEASE_PARK', reason=why)
-        case SetLocation(name=name, place=None):
+        case SetLocation(name=name, place=None) | DropLocation(name=name):
             return ControlEntry(action='REMOVE_LOCATION', name=name)
         case SetLocation(name=name, place=TaskPlace(x=x, y=y)):
             return ControlEntry(action='SET_LOCATION', name=name, at=TaskPlace(x, y).title)

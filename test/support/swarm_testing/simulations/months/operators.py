@@ -106,12 +106,16 @@ class OperatorWork:
         yield 'only one area is closed', has_one
 
     def control(self) -> Waits:
-        """Take a robot out of service and back, and move a location."""
+        """Take a robot out of service and back, move a location, and add one for the day."""
         robot = self._user.any()
         place = TaskPlace(2.0 + self._day % 10 / 10, 3.0, location='pallet')
+        delivery = f'delivery_{self._day}'
+        added = SetLocation(delivery, TaskPlace(3.0, 3.0, location=delivery))
+        yield from self._user.changing(TaskResponse, partial(ControlRequest, is_new=True), added)
         for operation in (
             OrderRobot(robot, RobotAction.OUT_OF_SERVICE),
             SetLocation('pallet', place),
+            SetLocation(delivery, None),
             OrderRobot(robot, RobotAction.IN_SERVICE),
         ):
             yield from self._user.changing(TaskResponse, ControlRequest, operation)

@@ -20,6 +20,8 @@ _SERIAL = re.compile('[0-9a-f]{16,}|[0-9]+')
 # Counters and names get more digits, a database keeps its peak size, and small tables fluctuate.
 BYTES_TOLERANCE = 1.1
 SLACK = {'bytes': 256, 'items': 6, 'files': 2, 'pages': 3}
+# A ring of up to so many items may fill on any day, and cannot leak.
+SMALL_RING_ITEMS = 64
 
 
 def table_sizes(roots: Iterable[object]) -> Counter[str]:
@@ -32,6 +34,8 @@ def table_sizes(roots: Iterable[object]) -> Counter[str]:
         if type(item) in _SCALARS or id(item) in seen:
             continue
         seen.add(id(item))
+        if isinstance(item, deque) and 0 < (item.maxlen or 0) <= SMALL_RING_ITEMS:
+            continue
         if isinstance(item, bytes | bytearray):
             sizes[f'{name} bytes'] += len(item)
         elif isinstance(item, _CONTAINERS):

@@ -54,6 +54,7 @@ def random_operation(random, state):
             robot, state.controls.order_index(robot), random.choice(list(values.OrderState))
         ),
         values.SetLocation(robot, random.choice([None, TaskPlace(1.0, 1.0, location='a')])),
+        values.DropLocation(robot),
     ]
     return random.choice(usual if random.random() < 0.85 else rare)
 
