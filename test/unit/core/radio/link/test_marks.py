@@ -13,6 +13,7 @@ from swarm_consensus.core.radio.link.zenoh.marker import ZenohMarker
 from swarm_consensus.core.radio.pacing.marks import dscp_by_class
 from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.core.ros.patches import catalog, packet_marks
+from swarm_consensus.core.ros.sockets.udp_sockets import dscp_setter
 
 
 def settings(link: str, values=None, **network):
@@ -45,6 +46,25 @@ def test_large_swarm_marks_only_what_few_members_send():
     }
     assert marking[TrafficClass.ELECTION] == {'laptop', *names[:5]}
     assert not marking[TrafficClass.BELIEF] | marking[TrafficClass.AGREEMENT]
+
+
+def queues(dscp):
+    """Return Wi-Fi's access category with brcmfmac, and with mac80211 before and after RFC 8325."""
+    with socket.socket(type=socket.SOCK_DGRAM) as marked:
+        assert dscp_setter(marked.fileno(), dscp)() == 0
+        priority = marked.getsockopt(socket.SOL_SOCKET, socket.SO_PRIORITY)
+    categories = ('best effort', *['background'] * 2, 'best effort', *['video'] * 2, *['voice'] * 2)
+    priorities = priority or dscp >> 3, dscp >> 3, {44: 6, 46: 6, 48: 7}.get(dscp, dscp >> 3)
+    return [categories[each] for each in priorities]
+
+
+def test_kernel_gives_each_mark_the_intended_queue():
+    marks = dscp_by_class('a', ['a', 'b'])
+    assert queues(marks[TrafficClass.ELECTION]) == ['voice', 'video', 'voice']
+    assert queues(marks[TrafficClass.BULK]) == ['best effort'] * 3
+    for each in (TrafficClass.LOG, TrafficClass.AGREEMENT, TrafficClass.BELIEF):
+        assert queues(marks[each]) == ['video'] * 3
+    assert queues(34)[0] == 'background'
 
 
 def test_each_switch_ends_the_marks(monkeypatch):
