@@ -93,12 +93,23 @@ class Learners:
             if peer.robot not in self.names:
                 continue
             silence = now - peer.answered_at
-            has_turn = stretch > 1 and (now // beat + place) % turns == 0 and silence > quiet_period
-            ask = peer.flow is not Flow.REPLICATE or silence > answer_ticks or has_turn
-            urgent = (ask or peer.robot in lossy) and now - peer.heard_at < PATIENCE * election
+            ask = silence > answer_ticks
+            is_overdue = ask
+            if stretch > 1:
+                # A turn lasts until the next regular heartbeat. An overdue answer may only be stuck
+                # in a full channel, so it gets just a second turn.
+                phase = now // beat + place
+                has_second_turn = phase % max(1, turns // 2) == 0
+                is_overdue = has_second_turn and silence > answer_ticks + quiet_period
+                ask = is_overdue or (phase % turns < QUIET_ROUNDS and silence > quiet_period)
+            if peer.flow is not Flow.REPLICATE:
+                ask = True
+                is_overdue = True
+            is_alive = now - peer.heard_at < PATIENCE * election
+            is_lossy = is_alive and peer.robot in lossy
             # Send at least three heartbeats per election timeout.
-            period = beat if urgent or election < 3 * quiet_period else quiet_period
-            if (ask and urgent) or now - peer.sent_at >= period:
+            period = beat if is_lossy or election < 3 * quiet_period else quiet_period
+            if (is_overdue and is_alive) or now - peer.sent_at >= period:
                 peer.sent_at = now
                 # A commit index beyond the sent entries would look like a gap.
                 groups.setdefault((min(commit, peer.next - 1), ask), []).append(peer.robot)
