@@ -15,10 +15,9 @@ from typing import Any
 
 from swarm_consensus.core.base.airtime import airtime_ns, packed_airtime_ns
 from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decide.exchange.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.decide.exchange.own_beliefs import RENEWAL_NS_MIN, renewal_period_ns
-from swarm_consensus.core.decide.exchange.pace import OWN_SHARE
 from swarm_consensus.core.decide.exchange.support_reports import CROWDED_STRETCH
 from swarm_consensus.core.decide.fusion.summary import WHOLE_LABELS_MAX
 from swarm_consensus.core.decide.policy.policy import Policy
@@ -26,11 +25,8 @@ from swarm_consensus.core.decide.policy.settings import SUBJECT_PREFIX, SubjectS
 from swarm_consensus.core.decide.values.rule_names import is_entry_point
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.log.raft.learners import QUIET_ROUNDS, answer_stretch
-from swarm_consensus.core.members.overlay import (
-    CROWDED_ROBOTS_MIN,
-    SMALL_SWARM,
-    crowded_heartbeat_ns,
-)
+from swarm_consensus.core.members.overlay import crowded_heartbeat_ns
+from swarm_consensus.core.radio.runtime.channel import LENT_FACTOR_MAX, SHARES, ChannelUse
 from swarm_consensus.core.radio.wire.frame import SIGNATURE_BYTES
 from swarm_consensus.core.ros.node.consensus_settings import policy_from
 from swarm_consensus.core.ros.processes.compose import compose
@@ -41,6 +37,9 @@ from swarm_consensus.inference.subjects.questions import answered_subjects
 
 # Above this share, heartbeats leave too little for decisions and for other users of the channel.
 HEARTBEATS_SHARE_MAX = 0.6
+# The shares of steady and of changing beliefs, if nothing else is sent.
+OWN_SHARE = LENT_FACTOR_MAX * SHARES[ChannelUse.BELIEFS]
+CHANGES_SHARE = LENT_FACTOR_MAX * SHARES[ChannelUse.CHANGES]
 # The sizes of a heartbeat and a report, of an item without numbers, and of each number.
 SMALL_MESSAGE_BYTES = 60
 ITEM_BYTES = 60
@@ -131,7 +130,7 @@ def estimate_airtime(swarm: Swarm) -> AirtimeEstimate:
         heartbeats=_heartbeats_share(config),
         renewals=sum(shares.values()),
         reports=reports_ns / report_period_ns if committed else 0.0,
-        changes_hz=OWN_SHARE * SECOND / total_ns if total_ns else 0.0,
+        changes_hz=CHANGES_SHARE * SECOND / total_ns if total_ns else 0.0,
         costliest=costliest,
         hint=_hint(policies[costliest]) if costliest else '',
     )
@@ -145,7 +144,7 @@ def _policy(name: str, values: Mapping[str, Any]) -> Policy:
 
 
 def _is_crowded(config: ConsensusSettings) -> bool:
-    return len(config.robots) >= CROWDED_ROBOTS_MIN
+    return len(config.robots) >= Scale.CROWDED
 
 
 def _voter_count(config: ConsensusSettings) -> int:
@@ -159,7 +158,7 @@ def _learner_count(config: ConsensusSettings) -> int:
 def _heartbeats_share(config: ConsensusSettings) -> float:
     robots = len(config.robots)
     period_ns = crowded_heartbeat_ns(config) if _is_crowded(config) else config.presence_period_ns
-    presences_hz = robots * (min(robots, SMALL_SWARM) - 1) * SECOND / period_ns
+    presences_hz = robots * (min(robots, Scale.MEDIUM - 1) - 1) * SECOND / period_ns
     # A voter answers each heartbeat of the leader, and a learner at most every second one.
     learners = _learner_count(config)
     per_learner = (1 + 0.5 / answer_stretch(learners)) / QUIET_ROUNDS
@@ -176,9 +175,9 @@ def _belief_airtime_ns(config: ConsensusSettings, policy: Policy, signature_byte
     size_bytes = ITEM_BYTES + (policy.cells or numbers * NUMBER_BYTES) + signature_bytes
     if policy.gossip is not Gossip.EXACT:
         return airtime_ns(size_bytes, robots - 1)
-    is_for_voters = policy.level is Level.COMMITTED and robots > SMALL_SWARM
+    is_for_voters = policy.level is Level.COMMITTED and robots >= Scale.MEDIUM
     copies = (_voter_count(config) if is_for_voters else robots) - 1
-    if robots < GATHER_ROBOTS_MIN:
+    if robots < Scale.LARGE:
         return airtime_ns(size_bytes, copies)
     return airtime_ns(size_bytes) + packed_airtime_ns(size_bytes, copies)
 

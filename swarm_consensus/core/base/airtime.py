@@ -9,6 +9,11 @@ one receiver sends them together, so the estimate is too high on a busy channel.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
+from typing import TypeVar
+
+T = TypeVar('T')
+
 # Both hops of a packet without a payload, with the headers of IP, UDP, DDS and the frame.
 PACKET_NS = 450_000
 # Both hops of one more byte, at 65 Mbit/s.
@@ -22,9 +27,27 @@ PLANNED_ROBOTS = 50
 ROOM_MIN = 0.25
 
 
+def heartbeats_share(robots: int) -> float:
+    """Return the share of the channel that is kept for the heartbeats of a swarm."""
+    return min(robots / FULL_ROBOTS, 1.0 - ROOM_MIN)
+
+
 def room_factor(robots: int) -> float:
     """Return the factor, at most 1, by which the heartbeats of a swarm lower those limits."""
-    return min(1.0, max(ROOM_MIN, (FULL_ROBOTS - robots) / (FULL_ROBOTS - PLANNED_ROBOTS)))
+    return min(1.0, (1.0 - heartbeats_share(robots)) / (1.0 - heartbeats_share(PLANNED_ROBOTS)))
+
+
+def take_packet(
+    items: Iterable[T], size_of: Callable[[T], int], room_bytes: int = PAYLOAD_BYTES
+) -> list[T]:
+    """Return the first items that fit into a packet together, and at least one if there is any."""
+    packet: list[T] = []
+    for item in items:
+        room_bytes -= size_of(item)
+        if packet and room_bytes < 0:
+            break
+        packet.append(item)
+    return packet
 
 
 def airtime_ns(payload_bytes: int, copies: int = 1) -> int:

@@ -19,6 +19,7 @@ from swarm_consensus.core.members.name_claim import NameInUse, Presence
 from swarm_consensus.core.members.overlay import Reachability
 from swarm_consensus.core.members.runtime.membership_service import SWIM_TYPES, MembershipService
 from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.link_meter import DelayProbe
 from swarm_consensus.core.radio.runtime.message_kinds import KINDS
 from swarm_consensus.core.radio.wire.codec import Unknown
 
@@ -63,6 +64,7 @@ class MessageDispatcher:
             NotNamed: self._on_unlisted_notice,
             NoEvidence: self._on_no_evidence,
             Reachability: self._on_reachability,
+            DelayProbe: self._on_delay_probe,
             Unknown: self._on_unknown,
         }
         # The handler of each message type, and whether it is skipped while the disk is full.
@@ -132,6 +134,11 @@ class MessageDispatcher:
         self._sender.overlay.receive(receipt.sender, message, now_ns)
         if message.paused_ms > 0:
             outputs.append(pause_notice(receipt.sender, message.paused_ms * MILLISECOND))
+
+    def _on_delay_probe(
+        self, receipt: Receipt[object], message: DelayProbe, now_ns: int, _: list[Output]
+    ) -> None:
+        self._sender.channel.on_probe(receipt.sender, message, now_ns)
 
     def _on_unknown(self, _: Receipt[object], __: Unknown, ___: int, ____: list[Output]) -> None:
         self._dropped['UNKNOWN_KIND'] += 1

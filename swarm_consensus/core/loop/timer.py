@@ -59,8 +59,14 @@ class LoopTimer:
         self._tick += elapsed
         if core.members.name_claim.probing:
             return True
-        is_overloaded = core.sender.links.repair.is_overloaded(now_ns)
-        self._swim.pass_time(elapsed, self.planned_ticks, is_overloaded)
+        is_overloaded = core.sender.channel.queue.is_overloaded(now_ns)
+        overlay = core.sender.overlay
+        self._swim.pass_time(
+            elapsed,
+            self.planned_ticks,
+            overloaded=is_overloaded,
+            is_cut_off=overlay.large and overlay.is_cut_off(now_ns),
+        )
         ticks_max = self.planned_ticks + core.config.heartbeat_ticks
         self._raft_driver.pass_time(elapsed, ticks_max)
         for feature in self._timed_features:

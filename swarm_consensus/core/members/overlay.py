@@ -9,6 +9,9 @@ If every robot hears its neighbours, the ring is connected. A robot with a neigh
 but out of range is *searching*: it sends to all robots in range, and they add it to their peers. An
 occasional broadcast finds robots that are not known to be alive.
 
+A robot that hears nobody is *cut off*, and keeps its peers. After an outage of the access point,
+the swarm therefore goes on as it was, instead of forming anew.
+
 Congestion causes false suspicions, and gossip about them adds to the congestion. So membership
 gossip and broadcast heartbeats are rate-limited, with an equal share for each robot (as in RTCP).
 """
@@ -17,33 +20,27 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.members.peer_tracker import PeerTracker
-from swarm_consensus.core.members.ring import SIDE, ring_neighbours
+from swarm_consensus.core.members.ring import ring_neighbours
 from swarm_consensus.core.settings.consensus import ConsensusSettings
 
-SMALL_SWARM = 2 * SIDE + 1
-# With more robots in range, a searching robot picks a subset instead of broadcasting. Otherwise
-# congestion, which also silences neighbours, would cause more congestion.
-IN_RANGE_MAX = 24
 SEARCHERS_MAX = 8
 # Duration of a search, and how long a robot counts as in range after a frame, in peer timeouts.
 SEARCH_TIMEOUTS = 5
 IN_RANGE_TIMEOUTS = 15
-# Repeats that every robot must receive keep their configured period up to this many robots.
-STRETCH_ROBOTS = 10
-# From this many robots, periodic messages alone take a quarter of an 802.11n access point.
-CROWDED_ROBOTS_MIN = 32
-# Heartbeats are then further apart by up to this factor, and at most this part of `peer_timeout`:
-# after half of it, a neighbour would probe.
+# The heartbeats of a crowded swarm are further apart by up to this factor, and at most this part of
+# `peer_timeout`: after half of it, a neighbour would probe.
 CROWDED_HEARTBEAT_STRETCH = 1.75
 CROWDED_HEARTBEAT_TIMEOUT_PART = 0.43
-# The rate limit of the whole swarm, and the approximate sizes that count against it.
-NEWS_BYTES_PER_SECOND = 600_000
+# The rate limit of the whole swarm, and the sizes that count against it. Bytes cost far less
+# airtime than packets.
+NEWS_BYTES_PER_SECOND = 400_000
 FRAME_BYTES = 200
-CLAIM_BYTES = 30
+CLAIM_BYTES = 10
 # Burst size of one robot: enough to broadcast a suspicion and then its outcome.
 BURST_BROADCASTS = 2
 
@@ -78,18 +75,20 @@ class Overlay:
     """
     The regular peers of one robot.
 
-    :ivar large: whether not all robots are neighbours.
+    :ivar scale: that of the live robots. `large` says whether it is at least MEDIUM, so that not
+        all robots are neighbours, and `is_crowded` whether it is CROWDED.
     :ivar ring: the neighbours that this robot watches.
     :ivar audience: receivers of gossip; () means all robots.
     :ivar channel_robots: number of robots that share this robot's channel, itself included: all
         that are alive, or those in range while it is searching among few.
-    :ivar is_crowded: whether periodic messages are sent less often, because of the swarm's size.
     :ivar stretch: factor for the period of repeats that go to all robots.
     """
 
     def __init__(self, config: RuntimeConfig, peers: PeerTracker, nonce: int) -> None:
         self._config = config
         self._peers = peers
+        self._period_ns = config.presence_period_ns
+        self.scale = Scale.SMALL
         self.large = False
         self.ring: tuple[str, ...] = ()
         self.audience: tuple[str, ...] = ()
@@ -121,16 +120,32 @@ class Overlay:
         robot = self._config.robot
         alive = peers.alive(now_ns)
         basis = (alive, peers.suspects)
-        if basis == self._basis:
+        if basis == self._basis or self.is_cut_off(now_ns):
             return
         self._basis = basis
         self._size = max(len(self._config.robots), len(alive))
-        self.large = len(alive) > SMALL_SWARM
-        self.is_crowded = self.large and len(alive) >= CROWDED_ROBOTS_MIN
-        self.stretch = -(-len(alive) // STRETCH_ROBOTS) if self.large else 1
+        self.scale = Scale.of(len(alive))
+        self.large = self.scale >= Scale.MEDIUM
+        self.is_crowded = self.scale is Scale.CROWDED
+        self.stretch = -(-len(alive) // (Scale.LARGE - 1))
         self.ring = ring_neighbours(robot, peers.suspects.union(alive) if self.large else alive)
         self._since_ns = {each: self._since_ns.get(each, now_ns) for each in self.ring}
         self._choose_audience(now_ns)
+
+    def is_cut_off(self, now_ns: int) -> bool:
+        """Return whether none of many peers was heard for a heartbeat's period."""
+        return self.large and self._peers.silence_of_all_ns(now_ns) > self._period_ns
+
+    @property
+    def gathers(self) -> bool:
+        """Whether so many robots hear each other that not all of them may broadcast."""
+        return self.scale >= Scale.LARGE and bool(self.audience)
+
+    def peers_in_range(self, now_ns: int) -> list[str]:
+        """Return the robots heard lately; only the neighbours if possible, as their links exist."""
+        heard = self._peers.heard_since(now_ns - self._config.peer_timeout_ns)
+        in_range = [robot for robot, _, _ in heard]
+        return [robot for robot in self.ring if robot in in_range] or in_range
 
     def is_throttled(self, now_ns: int) -> bool:
         """Return whether this robot has used up its part of the rate limit."""
@@ -151,29 +166,38 @@ class Overlay:
         """Start a heartbeat; return whether to broadcast it, and any Reachability to attach."""
         peers = self._peers
         timeout_ns = self._config.peer_timeout_ns
-        if self.large and any(self._has_silent_neighbour(each, now_ns) for each in self.ring):
-            self._search_until_ns = now_ns + SEARCH_TIMEOUTS * timeout_ns
         self._searchers = {r: at for r, at in self._searchers.items() if now_ns - at <= timeout_ns}
-        self._choose_audience(now_ns)
+        self._update_search(now_ns)
         alive = peers.alive(now_ns)
-        every = 2 * len(alive)
+        robots = max(len(alive), self.channel_robots)
+        every = 2 * robots
         if len(peers.filter_configured(alive)) < len(self._config.robots):
-            every = len(alive) // 2 if self.large else 1
+            every = max(1, robots // 2) if self.large else 1
         self._beats += 1
         searching = self.large and now_ns < self._search_until_ns
         isolated = peers.is_isolated(now_ns)
         reported = self._reported
         paused_ms = peers.pauses.take_untold_ns() // MILLISECOND
         self._reported = searching or isolated or bool(paused_ms)
-        to_all = (isolated or self._beats % every == 0) and not self.is_throttled(now_ns)
+        to_all = self._beats % every == 0 and not self.is_throttled(now_ns)
         if to_all:
-            # An isolated robot also broadcasts Reachability and its gossip: about three frames.
-            for _ in range(3 if isolated else 1):
-                self.charge_gossip((), 0, now_ns)
+            self.charge_gossip((), 0, now_ns)
         to_all |= self.large and not self.audience
         if not (reported or self._reported):
             return to_all, None
         return to_all, Reachability(searching, isolated, peers.waits_for_disk(now_ns), paused_ms)
+
+    def _update_search(self, now_ns: int) -> None:
+        is_cut_off = self.is_cut_off(now_ns)
+        if is_cut_off and now_ns >= self._search_until_ns:
+            # Its silence says nothing about the range of a neighbour.
+            self._since_ns = dict.fromkeys(self.ring, now_ns)
+            return
+        has_silent = (self._has_silent_neighbour(each, now_ns) for each in self.ring)
+        if is_cut_off or (self.large and any(has_silent)):
+            self._search_until_ns = now_ns + SEARCH_TIMEOUTS * self._config.peer_timeout_ns
+        if not is_cut_off:
+            self._choose_audience(now_ns)
 
     def _has_silent_neighbour(self, robot: str, now_ns: int) -> bool:
         """Return whether a neighbour is silent although a dead one would be suspected by now."""
@@ -193,7 +217,8 @@ class Overlay:
         if audience and now_ns < self._search_until_ns:
             since_ns = now_ns - IN_RANGE_TIMEOUTS * self._config.peer_timeout_ns
             in_range = [robot for robot, _, _ in self._peers.heard_since(since_ns)]
-            if len(in_range) > IN_RANGE_MAX:
+            if len(in_range) + 1 >= Scale.LARGE:
+                # Congestion silences neighbours too, and broadcasts would add to it.
                 audience.update(ring_neighbours(self._config.robot, in_range))
             else:
                 audience.clear()

@@ -82,6 +82,10 @@ class PeerTracker:
         if not self.name_claim.in_contact:
             self.name_claim.on_first_contact(now_ns)
 
+    def silence_of_all_ns(self, now_ns: int) -> int:
+        """Return the time since the last frame from the swarm."""
+        return now_ns - self._contact_ns
+
     def is_isolated(self, now_ns: int) -> bool:
         """Return whether no frame from the swarm arrived within the peer timeout."""
         return now_ns - self._contact_ns > self._config.peer_timeout_ns

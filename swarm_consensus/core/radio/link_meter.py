@@ -52,6 +52,14 @@ class LinkReport:
     applied: int
 
 
+@value
+class DelayProbe:
+    """Measures the round trip in the traffic class of evidence (`RadioChannel`); it is echoed."""
+
+    number: int
+    is_reply: bool
+
+
 class LinkMeter:
     """
     Statistics of one link; values are None until measured.

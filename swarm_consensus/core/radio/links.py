@@ -27,7 +27,8 @@ from swarm_consensus.core.radio.link_meter import (
     LinkReport,
 )
 from swarm_consensus.core.radio.pacing.budget import TokenBucket, least_wire_bytes
-from swarm_consensus.core.radio.pacing.repair import CONGESTED_NS, RepairGate
+from swarm_consensus.core.radio.pacing.queue import CONGESTED_NS, QueueEstimate
+from swarm_consensus.core.radio.pacing.repair import RepairGate
 from swarm_consensus.core.radio.pieces import (
     PIECE_BYTES_MIN,
     PIECE_OVERHEAD_BYTES,
@@ -113,6 +114,7 @@ class Links:
         applied: Callable[[], int],
         dropped: Counter[str],
         probe_allowance: TokenBucket | None,
+        queue: QueueEstimate,
         repair: RepairGate,
         credit_max: int,
     ) -> None:
@@ -128,6 +130,7 @@ class Links:
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
         self.probe_allowance = probe_allowance
+        self._queue = queue
         self.repair = repair
         self.credit_max = credit_max
         self.lossy: set[str] = set()
@@ -337,7 +340,7 @@ class Links:
                 at_ns = now_ns + _ack_delay_ns(traffic_class) if delayed else 0
                 link.ack_at_ns = min(at_ns, link.ack_at_ns) if robot in self._acks_due else at_ns
                 self._acks_due.setdefault(robot, {})[link.incoming[traffic_class]] = None
-        if self.repair.is_overloaded(now_ns):
+        if self._queue.is_overloaded(now_ns):
             # This also ends the log's acknowledgements and the extra heartbeats of learners.
             self.lossy.clear()
         if robot in self.lossy and link.meter.round_trip_ns is not None:

@@ -54,6 +54,8 @@ MANIFEST = Manifest(
     messages=(
         MessageKind(80, 'protocol.messages:StopNews', TrafficClass.ELECTION),
         MessageKind(81, 'protocol.messages:HoldNews', TrafficClass.ELECTION),
+        MessageKind(83, 'protocol.messages:MotionsWanted', TrafficClass.ELECTION),
+        MessageKind(87, 'protocol.messages:GatheredMotions', TrafficClass.ELECTION),
     ),
     commands=(LogCommandKind(16, 'protocol.releases:StopReleases', format=7),),
     records=(RecordKind('stops', 1, 'runtime.records:KeptStops'),),

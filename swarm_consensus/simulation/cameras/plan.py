@@ -16,9 +16,9 @@ from random import Random
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.exchange.gathering import GATHER_ROBOTS_MIN
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.estimates import Quantity
 from swarm_consensus.core.decide.values.rule_names import ANY
@@ -214,7 +214,7 @@ def draw(seed: int) -> CameraPlan:
     random = Random(f'{seed}/cameras')
     count = random.randint(7, 9) if random.random() < 0.1 else random.choice([3, 3, 3, 4, 5])
     if seed % CROWD_PERIOD in CROWD_SEEDS:
-        count = GATHER_ROBOTS_MIN + random.randint(0, AWAY_MAX)
+        count = Scale.LARGE + random.randint(0, AWAY_MAX)
     policy = _draw_policy(random, level=list(Level)[seed % 3], robots=count)
     correlation = Random(f'{seed}/correlation').choice([0.0, 0.0, 0.5, 0.9])
     policy = _with_kind_of_seed(seed, replace(policy, correlation=correlation), robots=count)

@@ -58,5 +58,5 @@ def test_warning_about_heartbeats_ends_with_the_factor_that_it_names():
 
 
 def test_summary_tells_how_often_changing_beliefs_are_sent():
-    assert 'each is sent about 11 times a second' in estimate(20, level='fused').summary()
+    assert 'each is sent about 5.8 times a second' in estimate(20, level='fused').summary()
     assert 'steady' not in estimate(20, revise='never').summary()

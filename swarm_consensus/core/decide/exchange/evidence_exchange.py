@@ -40,7 +40,7 @@ from swarm_consensus.core.decide.exchange.fused_subjects import (
     ticks,
 )
 from swarm_consensus.core.decide.exchange.gathering import Gatherer
-from swarm_consensus.core.decide.exchange.own_beliefs import OutgoingBelief, OwnBeliefs
+from swarm_consensus.core.decide.exchange.own_beliefs import BeliefKind, OutgoingBelief, OwnBeliefs
 from swarm_consensus.core.decide.exchange.own_items import OwnItems
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
 from swarm_consensus.core.decide.exchange.present_robots import PresentRobots
@@ -50,7 +50,6 @@ from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.protocol.messages import (
     BODY_BYTES_MAX,
     MESSAGE_TYPES,
-    DelayProbe,
     Estimate,
     Gathered,
     Hello,
@@ -72,6 +71,7 @@ from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_u
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.runtime.channel import ChannelUse
 from swarm_consensus.core.radio.runtime.sender import Sender
 from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
 from swarm_consensus.core.radio.wire.frame import TrafficClass
@@ -91,7 +91,7 @@ FAR_FACTOR = 2
 # Messages that several robots could send are spread over 1/SPREAD_SHARE of the hello interval.
 SPREAD_SHARE = 5
 
-EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence, SupportReport, PassOn, Gathered, DelayProbe)
+EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence, SupportReport, PassOn, Gathered)
 
 
 # Evidence rejected with one of these results is not requested again.
@@ -108,7 +108,7 @@ class EvidenceExchange(Feature):
     Runtime feature that exchanges evidence with peers.
 
     :ivar present: the robots whose evidence counts.
-    :ivar pace: this robot's share of the radio.
+    :ivar pace: the noise and the waits of this robot's evidence.
     :ivar due_ns: when `send_pending` is due between two ticks; None if it is not.
     :ivar used: whether evidence is exchanged for any subject.
     :ivar needs_step: whether a received message has left work, apart from judging its subjects.
@@ -121,6 +121,7 @@ class EvidenceExchange(Feature):
         random = core.random_for('evidence')
         self._config = config
         self._coordinator = core.coordinator
+        self._channel = core.sender.channel
         self._signer = ItemSigner(core)
         # Subjects with new evidence are added to this set.
         self._touched = core.touched
@@ -152,7 +153,7 @@ class EvidenceExchange(Feature):
             self._fusions.append(self._averages)
         if self._uses_robust:
             self._fusions.append(self._robust_fusion)
-        self.pace = EvidencePace(core)
+        self.pace = EvidencePace(self._channel)
         self._gatherer = Gatherer(core, self._relay, self.pace)
         self._receivers = EvidenceReceivers(
             core, self._relay, self._gatherer, needs_range=bool(self._fusions)
@@ -161,9 +162,9 @@ class EvidenceExchange(Feature):
             core, self._relay, pace=self.pace, gatherer=self._gatherer, receivers=self._receivers
         )
         self._routes = EvidenceRoutes(
-            core, self._relay, pace=self.pace, receivers=self._receivers, own_items=self._own_items
+            core, self._relay, receivers=self._receivers, own_items=self._own_items
         )
-        self._reports = SupportReports(core, self.pace)
+        self._reports = SupportReports(core)
         self._own_beliefs = OwnBeliefs(
             core, shortlist=self._reports.shortlist, send=self._send_own_belief
         )
@@ -192,7 +193,12 @@ class EvidenceExchange(Feature):
             self._coordinator.dropped['TOO_LARGE'] += 1
             return
         self._relay.publish(self._signer.sign(item), self._lifetime_ticks(evidence))
-        self._own_items.mark_routine_renewal(item.topic, is_routine=belief.is_routine)
+        use = ChannelUse.BELIEFS
+        if belief.kind in (BeliefKind.CHANGE, BeliefKind.DETAIL):
+            is_large = belief.kind is BeliefKind.CHANGE
+            use = self.pace.count_change(item.topic, belief.time_ns, is_large=is_large)
+        is_routine = belief.kind is BeliefKind.ROUTINE_RENEWAL
+        self._own_items.describe_next(item.topic, use, is_routine=is_routine)
 
     def _lifetime_ticks(self, evidence: RobotEvidence) -> int:
         policy = self._coordinator.policy(evidence.subject)
@@ -206,7 +212,7 @@ class EvidenceExchange(Feature):
     def receive(
         self,
         receipt: Receipt[object],
-        message: Message | RobotEvidence | SupportReport | PassOn | Gathered | DelayProbe,
+        message: Message | RobotEvidence | SupportReport | PassOn | Gathered,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
@@ -227,8 +233,6 @@ class EvidenceExchange(Feature):
             self._relay.receive(sender, Items(message.items))
         elif isinstance(message, SupportReport):
             self._reports.receive(sender, message, now_ns)
-        elif isinstance(message, DelayProbe):
-            self.pace.on_probe(sender, message, now_ns)
         elif isinstance(message, Shares):
             self._averages.receive(sender, message)
         elif isinstance(message, Estimate):
@@ -325,7 +329,8 @@ class EvidenceExchange(Feature):
         has_work = self._has_work or closed or self.due_ns is not None
         if not self.used or not (has_work or self._carried.has_queued):
             return
-        self.pace.step(now_ns)
+        if now_ns >= self._channel.due_ns:
+            self._channel.step(now_ns)
         if self._receivers.update(now_ns):
             self._own_items.resend_to_new_gatherer(now_ns)
         for subject in closed:
@@ -333,6 +338,7 @@ class EvidenceExchange(Feature):
             self._own_beliefs.close(subject)
             self._reports.close(subject)
             self._own_items.close(subject)
+            self.pace.close(subject)
         self._own_beliefs.step(self._touched, now_ns)
         self._has_work = False
         self.needs_step = False
@@ -351,10 +357,11 @@ class EvidenceExchange(Feature):
 
     def _send_effects(self, sender: Sender, now_ns: int) -> None:
         """Send the messages of the relay and of the rounds, as far as the pace allows."""
-        may_send = self.pace.own.is_open(now_ns)
+        allowances = self._channel.allowances
+        may_send = allowances[ChannelUse.BELIEFS].is_open(now_ns)
         has_backlog = sender.has_backlog(TrafficClass.BELIEF)
-        holds_repairs = has_backlog or not self.pace.repairs.is_open(now_ns)
-        holds_tables = has_backlog or not self.pace.tables.is_open(now_ns)
+        holds_repairs = has_backlog or not allowances[ChannelUse.REPAIRS].is_open(now_ns)
+        holds_tables = has_backlog or not allowances[ChannelUse.TABLES].is_open(now_ns)
         sends = self._relay.take_effects(holds_repairs, hold_tables=holds_tables)
         if may_send:
             for fusion in self._fusions:

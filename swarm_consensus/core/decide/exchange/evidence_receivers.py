@@ -8,7 +8,7 @@ go through a gatherer (gathering.py).
 
 from __future__ import annotations
 
-from swarm_consensus.core.decide.exchange.gathering import GATHER_ROBOTS_MIN, Gatherer
+from swarm_consensus.core.decide.exchange.gathering import Gatherer
 from swarm_consensus.core.decide.protocol.relay import Relay
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.loop.interface.core import Core
@@ -47,9 +47,7 @@ class EvidenceReceivers:
         is_partial = large and core.config.robot not in core.raft.membership.voters
         if is_partial != core.coordinator.has_partial_evidence:
             core.coordinator.on_partial_evidence(is_partial=is_partial)
-        self.gathers = (
-            self._relay.for_voters is not None and overlay.channel_robots >= GATHER_ROBOTS_MIN
-        )
+        self.gathers = large and overlay.gathers
         # One lost packet of a gatherer holds most of a table, and such packets are few.
         core.sender.links.repairs_beliefs = self.gathers and core.sender.links.is_very_lossy
         before = self.gathering_robot

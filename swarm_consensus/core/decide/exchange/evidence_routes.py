@@ -8,18 +8,23 @@ robots' evidence from the leader only while it must explain why a subject is und
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 
-from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
+from swarm_consensus.core.base.airtime import airtime_ns, take_packet
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.decide.exchange.evidence_receivers import EvidenceReceivers
 from swarm_consensus.core.decide.exchange.own_items import OwnItems
-from swarm_consensus.core.decide.exchange.pace import EvidencePace
 from swarm_consensus.core.decide.protocol.effects import FusionSend
-from swarm_consensus.core.decide.protocol.messages import Hello, Items, RelayItem, Vector
+from swarm_consensus.core.decide.protocol.messages import (
+    Hello,
+    Items,
+    RelayItem,
+    Vector,
+    item_bytes,
+)
 from swarm_consensus.core.decide.protocol.relay import Relay
 from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.members.overlay import SMALL_SWARM
-from swarm_consensus.core.radio.pacing.airtime_allowance import AirtimeAllowance
+from swarm_consensus.core.radio.runtime.channel import ChannelUse
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 
 
@@ -27,19 +32,15 @@ class EvidenceRoutes:
     """Sends the messages of a relay."""
 
     def __init__(
-        self,
-        core: Core,
-        relay: Relay,
-        *,
-        pace: EvidencePace,
-        receivers: EvidenceReceivers,
-        own_items: OwnItems,
+        self, core: Core, relay: Relay, *, receivers: EvidenceReceivers, own_items: OwnItems
     ) -> None:
         self._core = core
         self._robot = core.config.robot
         self._sender = core.sender
         self._relay = relay
-        self._pace = pace
+        self._channel = core.sender.channel
+        self._own = self._channel.allowances[ChannelUse.BELIEFS]
+        self._repairs = self._channel.allowances[ChannelUse.REPAIRS]
         self._receivers = receivers
         self._own_items = own_items
         self._unsent_hello: Hello | None = None
@@ -58,7 +59,7 @@ class EvidenceRoutes:
             self._send_vector(message, send.key, now_ns)
         else:
             self._sender.offer(message, send.to, send.key)
-            self._pace.own.spend(self._cost_ns(message, send.to), now_ns)
+            self._own.spend(self._cost_ns(message, send.to), now_ns)
 
     def _send_hello(self, hello: Hello, key: str, now_ns: int) -> None:
         sender = self._sender
@@ -72,15 +73,13 @@ class EvidenceRoutes:
         has_changed = hello.digests != self._digests
         self._digests = hello.digests
         # In a large swarm the digests always change, so a separate hello is sent only under loss.
-        is_costly = (
-            self._receivers.gathers or not overlay.audience or self._pace.repairs.scale < 1.0
-        )
+        is_costly = self._receivers.gathers or not overlay.audience or self._channel.speed < 1.0
         is_worthwhile = not self._receivers.gathers or sender.links.is_very_lossy
         if not (overlay.large and is_costly):
             (sender.gossip if has_changed else sender.gossip_later)(hello, key)
-        elif is_worthwhile and self._pace.repairs.is_open(now_ns):
+        elif is_worthwhile and self._repairs.is_open(now_ns):
             sender.gossip(hello, key)
-            self._pace.repairs.spend(self._cost_ns(hello, overlay.audience), now_ns)
+            self._repairs.spend(self._cost_ns(hello, overlay.audience), now_ns)
         else:
             sender.gossip_with_heartbeat(hello)
 
@@ -92,7 +91,7 @@ class EvidenceRoutes:
             to = self._sender.overlay.audience
             self._sender.gossip(vector, key)
         if self._receivers.is_evidence(vector.topic):
-            self._pace.repairs.spend(self._cost_ns(vector, to), now_ns)
+            self._repairs.spend(self._cost_ns(vector, to), now_ns)
 
     def _send_items(self, message: Items, send: FusionSend, now_ns: int) -> None:
         evidence = [item for item in message.items if self._receivers.is_evidence(item.topic)]
@@ -101,23 +100,25 @@ class EvidenceRoutes:
             self._own_items.add(evidence[0], now_ns)
             return
         copies = self._receivers.copies(send.to)
-        if evidence and self._sender.overlay.is_crowded and copies > SMALL_SWARM:
-            for items in _packets(message.items):
-                self._sender.offer(Items(items), send.to)
+        if evidence and self._sender.overlay.is_crowded and copies >= Scale.MEDIUM:
+            rest = message.items
+            while packet := tuple(take_packet(rest, item_bytes)):
+                self._sender.offer(Items(packet), send.to)
                 self._sender.send_evidence_now()
+                rest = rest[len(packet) :]
         else:
             self._sender.offer(message, send.to, send.key, urgent=bool(evidence))
         self._charge_repairs(evidence, copies, now_ns)
 
     def _charge_repairs(self, items: Iterable[RelayItem], copies: int, now_ns: int) -> None:
         """Charge resent items. The leader alone serves all learners, so that has its own share."""
-        sizes: Counter[AirtimeAllowance] = Counter()
+        sizes: Counter[ChannelUse] = Counter()
         for_voters = self._relay.for_voters
         for item in items:
             is_table = for_voters is not None and for_voters(item.topic)
-            sizes[self._pace.tables if is_table else self._pace.repairs] += item.size_bytes
-        for allowance, size_bytes in sizes.items():
-            allowance.spend(airtime_ns(size_bytes, copies), now_ns)
+            sizes[ChannelUse.TABLES if is_table else ChannelUse.REPAIRS] += item.size_bytes
+        for use, size_bytes in sizes.items():
+            self._channel.allowances[use].spend(airtime_ns(size_bytes, copies), now_ns)
 
     def _cost_ns(self, message: object, to: tuple[str, ...]) -> int:
         return airtime_ns(len(MESSAGES.encode(message)), self._receivers.copies(to))
@@ -150,9 +151,9 @@ class EvidenceRoutes:
         self._own_items.send_repeats(now_ns)
         if may_send and self._unsent_hello is not None:
             self._sender.offer(self._unsent_hello, (), 'hello')
-            self._pace.own.spend(self._cost_ns(self._unsent_hello, ()), now_ns)
+            self._own.spend(self._cost_ns(self._unsent_hello, ()), now_ns)
             self._unsent_hello = None
-        self._own_items.send_queued(now_ns, may_send=may_send)
+        self._own_items.send_queued(now_ns)
         leader = self._core.raft.leader
         if self._core.coordinator.has_partial_evidence and leader not in ('', self._robot):
             self._request_missing_evidence(now_ns)
@@ -167,30 +168,16 @@ class EvidenceRoutes:
             if core.coordinator.may_defer_evaluation(name)
         }
         # Under overload all learners would ask, and the leader could not answer them.
-        is_overloaded = self._sender.overlay.is_crowded and not self._pace.own.is_open(now_ns)
+        is_overloaded = self._sender.overlay.is_crowded and not self._own.is_open(now_ns)
         pulls = {}
         for topic in sorted(filter(self._receivers.is_only_for_voters, undecided.union(awaited))):
             # Most subjects are decided before the first request.
             pulls[topic] = self._pulls.get(topic, relay.now + relay.hello_ticks)
             may_ask = topic in awaited or not is_overloaded
-            if may_ask and pulls[topic] <= relay.now and self._pace.repairs.is_open(now_ns):
+            if may_ask and pulls[topic] <= relay.now and self._repairs.is_open(now_ns):
                 stretch = 1 if topic in awaited else self._sender.overlay.stretch
                 pulls[topic] = relay.now + relay.hello_ticks * stretch
                 vector = relay.version_vector(topic)
                 self._sender.offer(vector, (core.raft.leader,), f'pull {topic}')
-                self._pace.repairs.spend(self._cost_ns(vector, (core.raft.leader,)), now_ns)
+                self._repairs.spend(self._cost_ns(vector, (core.raft.leader,)), now_ns)
         self._pulls = pulls
-
-
-def _packets(items: Iterable[RelayItem]) -> Iterator[tuple[RelayItem, ...]]:
-    """Split items into groups that fit into a packet; a larger item is a group by itself."""
-    packet: list[RelayItem] = []
-    room = PAYLOAD_BYTES
-    for item in items:
-        if packet and item.size_bytes > room:
-            yield tuple(packet)
-            packet = []
-            room = PAYLOAD_BYTES
-        packet.append(item)
-        room -= item.size_bytes
-    yield tuple(packet)

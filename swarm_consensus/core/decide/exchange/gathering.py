@@ -17,17 +17,17 @@ neighbours still exchange them (protocol/relay.py).
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from itertools import starmap
 
-from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
+from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns, take_packet
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
 from swarm_consensus.core.decide.protocol.messages import Gathered, Items, RelayItem
 from swarm_consensus.core.decide.protocol.relay import Relay
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.radio.runtime.channel import ChannelUse
 
-# From this many robots, evidence goes through one of them.
-GATHER_ROBOTS_MIN = 11
 # A leader that has been silent for this many heartbeats is not used. Learners get every second one.
 SILENT_HEARTBEATS = 4
 # An item waits this long for others: about the time in which all robots can send one.
@@ -70,17 +70,10 @@ class _Queue:
 
     def take_packet(self, relay: Relay) -> tuple[RelayItem, ...]:
         """Remove the oldest items that fit into a packet, and return those that are still live."""
-        packet: list[RelayItem] = []
-        room = PAYLOAD_BYTES
-        while self.items:
-            place, (size, _) = next(iter(self.items.items()))
-            if packet and size > room:
-                break
-            del self.items[place]
-            self.size_bytes -= size
-            if (item := relay.item_to_send(*place)) is not None:
-                packet.append(item)
-                room -= size
+        places = take_packet(self.items, lambda place: self.items[place][0])
+        for place in places:
+            self.size_bytes -= self.items.pop(place)[0]
+        packet = filter(None, starmap(relay.item_to_send, places))
         if not self.items:
             self.due_ns = None
         return tuple(packet)
@@ -98,6 +91,7 @@ class Gatherer:
         self._robot = core.config.robot
         self._relay = relay
         self._pace = pace
+        self._allowance = core.sender.channel.allowances[ChannelUse.GATHERER]
         self._random = core.random_for('gathering')
         self._silent_ns = SILENT_HEARTBEATS * core.config.heartbeat_ticks * core.config.tick_ns
         # When each volunteer last passed items on; this robot can be one.
@@ -179,8 +173,6 @@ class Gatherer:
         voters_ns = self._for_voters.due_ns
         if voters_ns is not None and voters_ns <= now_ns:
             self.flush_to_voters()
-        while self._for_voters.is_full:
-            self._send_to_voters()
         all_ns = self._due_for_all_ns()
         if all_ns is not None and all_ns <= now_ns:
             self._send_to_all(now_ns)
@@ -214,12 +206,12 @@ class Gatherer:
             self.on_volunteer(self._robot, now_ns)
         size_bytes = sum(item.size_bytes for item in items)
         cost_ns = airtime_ns(size_bytes, core.sender.overlay.channel_robots - 1)
-        self._spaced_until_ns = now_ns + int(cost_ns * SPACING / self._pace.gatherer.scale)
+        self._spaced_until_ns = now_ns + int(cost_ns * SPACING / core.sender.channel.speed)
         # The origins have paid for full packets.
         if not is_full:
-            self._pace.gatherer.spend(cost_ns, now_ns)
+            self._allowance.spend(cost_ns, now_ns)
         elif queue.is_full:
-            self._pace.gatherer.mark_exhausted()
+            self._allowance.mark_exhausted()
             if now_ns - oldest_ns > BACKLOG_NS:
                 self._pace.on_late(now_ns)
 
@@ -229,7 +221,7 @@ class Gatherer:
             return None
         if queue.is_full:
             return self._spaced_until_ns
-        return max(queue.due_ns, self._spaced_until_ns, self._pace.gatherer.opens_ns)
+        return max(queue.due_ns, self._spaced_until_ns, self._allowance.opens_ns)
 
     def _plan(self, now_ns: int) -> None:
         times = [at for at in (self._due_for_all_ns(), self._for_voters.due_ns) if at is not None]

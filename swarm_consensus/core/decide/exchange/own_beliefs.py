@@ -20,12 +20,14 @@ from enum import Enum, auto
 
 import numpy as np
 
+from swarm_consensus.core.base.airtime import PAYLOAD_BYTES
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
-from swarm_consensus.core.decide.fusion.rules import design_effect, normalise
+from swarm_consensus.core.decide.fusion.rules import Floats, design_effect, normalise
 from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, NARROW, Shortlist
 from swarm_consensus.core.decide.fusion.summary import (
+    BEST_LABELS,
     WHOLE_LABELS_MAX,
     BeliefSummary,
     summarize,
@@ -55,6 +57,11 @@ RENEWALS_PER_LIFE = 3
 PROBABILITY_STEP = 0.2
 # The summary of one image is sent again at most this often, to list new contenders.
 REFINEMENTS_MAX = 4
+# The most bytes of a signed item apart from its names and its labels, of a label of a whole belief,
+# and of one that a summary lists.
+ITEM_BYTES = 170
+NUMBER_BYTES = 9
+LISTED_BYTES = 7
 # A measurement matters if a value has changed by this part of its tolerance, but by at least and at
 # most so many of its deviations; or if a deviation has changed by this factor.
 NOISE_DEVIATIONS_MIN = 3.0
@@ -65,18 +72,30 @@ DEVIATION_FACTOR = 1.5
 CELL_LOG_ODDS_STEP = 0.5
 
 
+class BeliefKind(Enum):
+    """Why a belief is sent."""
+
+    FIRST = auto()
+    CHANGE = auto()
+    # It keeps the best label of the last CHANGE, and its probabilities within PROBABILITY_STEP.
+    DETAIL = auto()
+    RENEWAL = auto()
+    # It renews the belief of a fast camera, so that the next follows soon.
+    ROUTINE_RENEWAL = auto()
+
+
 @value
 class OutgoingBelief:
     """
     A belief that this robot's table has accepted, and that its peers need.
 
     :param summary: to be sent instead of the log-likelihoods, if given.
-    :param is_routine: whether it renews the belief of a fast camera, so that the next follows soon.
     """
 
     evidence: RobotEvidence
     summary: BeliefSummary | None
-    is_routine: bool
+    kind: BeliefKind
+    time_ns: int
 
 
 class _Form(Enum):
@@ -96,6 +115,7 @@ class _Stream:
     :ivar withheld: number of beliefs since the last one that was sent.
     :ivar refinements: how often `newest` was sent again.
     :ivar sees_zone: whether the last belief that was sent had a cell of a zone in view.
+    :ivar changed_to: the last belief of the kind FIRST or CHANGE.
     """
 
     newest: HeldBelief
@@ -103,6 +123,7 @@ class _Stream:
     refinements: int = 0
     renewal_ns: int = 0
     sees_zone: bool = False
+    changed_to: HeldBelief | None = None
 
 
 class OwnBeliefs:
@@ -196,7 +217,8 @@ class OwnBeliefs:
         sent = self._coordinator.subjects.beliefs(subject, now_ns).get(self._config.robot)
         if not stream.withheld and not _may_refine(stream, sent):
             return
-        form = self._choose_summary_or_whole(policy, now_ns, is_first=sent is None)
+        room_bytes = PAYLOAD_BYTES - ITEM_BYTES - len(f'{subject}{self._config.robot}'.encode())
+        form = self._choose_summary_or_whole(policy, room_bytes, now_ns, is_first=sent is None)
         if form is _Form.ALWAYS_WHOLE:
             self._store_and_send(stream, stream.newest, None, now_ns)
             return
@@ -205,11 +227,10 @@ class OwnBeliefs:
         summary = None
         lacks_detail = False
         if form is _Form.SUMMARY:
-            best = min(
-                (NARROW if shortlist is None else shortlist.required_summary_detail).own,
-                len(policy.labels),
-            )
-            wanted = [] if shortlist is None else list(shortlist.contenders)
+            listed_max = max(2 * BEST_LABELS, room_bytes // LISTED_BYTES)
+            detail = NARROW if shortlist is None else shortlist.required_summary_detail
+            best = min(detail.own, len(policy.labels), listed_max // 2)
+            wanted = [] if shortlist is None else list(shortlist.contenders[: listed_max - best])
             if sent is not None:
                 is_exact = sent.bounds.is_exact
                 lacks_detail = not sent.is_summary or int(is_exact.sum()) < best
@@ -221,11 +242,14 @@ class OwnBeliefs:
         if sent is None or lacks_detail or _matters(candidate, sent, shortlist, policy, now_ns):
             self._store_and_send(stream, candidate, summary, now_ns)
         elif stream.withheld and now_ns >= stream.renewal_ns:
-            self._store_and_send(stream, candidate, summary, now_ns, is_routine=stream.withheld > 1)
+            kind = BeliefKind.ROUTINE_RENEWAL if stream.withheld > 1 else BeliefKind.RENEWAL
+            self._store_and_send(stream, candidate, summary, now_ns, kind)
         elif stream.withheld:
             self._renewals.set(subject, stream.renewal_ns)
 
-    def _choose_summary_or_whole(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
+    def _choose_summary_or_whole(
+        self, policy: Policy, room_bytes: int, now_ns: int, *, is_first: bool
+    ) -> _Form:
         coordinator = self._coordinator
         # Averaging sends sums at its own pace.
         if policy.gossip is Gossip.AVERAGING:
@@ -238,7 +262,8 @@ class OwnBeliefs:
         ):
             return _Form.ALWAYS_WHOLE
         # Most final decisions are made from the first beliefs, and then have the exact confidence.
-        if has_summary and (policy.is_revisable or not is_first):
+        is_too_large = len(policy.labels) * NUMBER_BYTES > room_bytes
+        if has_summary and (policy.is_revisable or is_too_large or not is_first):
             return _Form.SUMMARY
         return _Form.ALWAYS_WHOLE if is_first else _Form.WHOLE
 
@@ -254,8 +279,7 @@ class OwnBeliefs:
         belief: HeldBelief,
         summary: BeliefSummary | None,
         now_ns: int,
-        *,
-        is_routine: bool = False,
+        kind: BeliefKind = BeliefKind.CHANGE,
     ) -> None:
         subject = belief.evidence.subject
         age_ns = now_ns - belief.born_ns
@@ -270,6 +294,13 @@ class OwnBeliefs:
             return
         if not stream.withheld:
             stream.refinements += 1
+        if kind is BeliefKind.CHANGE and policy.labels and not policy.zone:
+            before = stream.changed_to
+            if before is not None and _is_detail(stream.newest.bounds.upper, before.bounds.upper):
+                kind = BeliefKind.DETAIL
+            else:
+                kind = BeliefKind.FIRST if before is None else kind
+                stream.changed_to = stream.newest
         stream.withheld = 0
         life_ns = policy.evidence_age_max_ns - age_ns if policy.evidence_age_max_ns else None
         stream.renewal_ns = now_ns + renewal_period_ns(len(self._config.robots), life_ns)
@@ -279,7 +310,7 @@ class OwnBeliefs:
         stream.sees_zone = any(evidence.cells)
         # A robot says once that it has lost a zone from view, and then nothing about it.
         if not policy.zone or saw_zone or stream.sees_zone:
-            self._send(OutgoingBelief(evidence, summary, is_routine))
+            self._send(OutgoingBelief(evidence, summary, kind, now_ns))
 
 
 def renewal_period_ns(robots: int, life_ns: int | None) -> int:
@@ -290,6 +321,13 @@ def renewal_period_ns(robots: int, life_ns: int | None) -> int:
 
 def _is_pooled(policy: Policy) -> bool:
     return bool(policy.labels) and policy.fusion in POOLS and policy.gossip is Gossip.EXACT
+
+
+def _is_detail(row: Floats, before: Floats) -> bool:
+    """Return whether log-probabilities have changed little; a pushed model changes their number."""
+    if len(row) != len(before) or row.argmax() != before.argmax():
+        return False
+    return bool(np.abs(np.exp(row) - np.exp(before)).max() <= PROBABILITY_STEP)
 
 
 def _may_refine(stream: _Stream, sent: HeldBelief | None) -> bool:

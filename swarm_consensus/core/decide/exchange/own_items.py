@@ -6,16 +6,19 @@ An item that only some robots get is resent by its origin, at increasing interva
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
-from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns, packed_airtime_ns
+from swarm_consensus.core.base.airtime import airtime_ns, packed_airtime_ns, take_packet
 from swarm_consensus.core.decide.exchange.evidence_receivers import EvidenceReceivers
 from swarm_consensus.core.decide.exchange.gathering import Gatherer
+from swarm_consensus.core.decide.exchange.own_beliefs import renewal_period_ns
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
-from swarm_consensus.core.decide.protocol.messages import Items, PassOn, RelayItem
+from swarm_consensus.core.decide.protocol.messages import Items, PassOn, RelayItem, item_bytes
 from swarm_consensus.core.decide.protocol.relay import Relay
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER
+from swarm_consensus.core.radio.runtime.channel import ChannelUse
 
 # Longest interval between repeats, in units of belief_resend.
 REPEAT_PERIODS_MAX = 8
@@ -29,10 +32,12 @@ class _Unsent:
     An item of this robot that waits for the pace.
 
     :ivar since_ns: since when an item on its topic has waited.
+    :ivar use: the allowance that pays for it; the best of it and the items that it has replaced.
     :ivar can_wait: whether it, and each item that it has replaced, is a routine renewal.
     """
 
     since_ns: int
+    use: ChannelUse
     can_wait: bool = True
 
 
@@ -45,19 +50,20 @@ class _Packet:
     :ivar passing_on_ns: the airtime that a gatherer needs for them, for which their origin pays.
     """
 
-    size_bytes: int = 0
     bytes_by_copies: dict[int, int] = field(default_factory=dict)
     passing_on_ns: int = 0
 
-    def has_room(self, item: RelayItem) -> bool:
-        """Return whether an item fits; the first always does."""
-        return not self.size_bytes or self.size_bytes + item.size_bytes <= PAYLOAD_BYTES
-
     def add(self, item: RelayItem, copies: int) -> None:
         """Count an item that was sent to this many robots."""
-        size_bytes = item.size_bytes
-        self.size_bytes += size_bytes
-        self.bytes_by_copies[copies] = self.bytes_by_copies.get(copies, 0) + size_bytes
+        self.bytes_by_copies[copies] = self.bytes_by_copies.get(copies, 0) + item.size_bytes
+
+    @property
+    def cost_ns(self) -> int:
+        """The airtime of the items."""
+        cost_ns = self.passing_on_ns
+        for copies, size_bytes in self.bytes_by_copies.items():
+            cost_ns += airtime_ns(size_bytes, copies)
+        return cost_ns
 
 
 class OwnItems:
@@ -81,6 +87,7 @@ class OwnItems:
         self._sender = core.sender
         self._relay = relay
         self._pace = pace
+        self._allowances = core.sender.channel.allowances
         self._gatherer = gatherer
         self._receivers = receivers
         robots = core.config.robots
@@ -91,8 +98,9 @@ class OwnItems:
         self._unsent: dict[str, _Unsent] = {}
         # (tick, interval) of the next repeat, by subject.
         self._repeats: dict[str, tuple[int, int]] = {}
-        # The subjects whose item in this step is a routine renewal.
+        # The subjects whose item in this step is a routine renewal, and the allowance of each item.
         self._routine: set[str] = set()
+        self._uses: dict[str, ChannelUse] = {}
 
     def add(self, item: RelayItem, now_ns: int) -> None:
         """Queue a new item."""
@@ -100,8 +108,10 @@ class OwnItems:
             self._plan_repeats(item.topic)
         self._queue(item.topic, now_ns)
 
-    def mark_routine_renewal(self, topic: str, *, is_routine: bool) -> None:
-        """Record whether this robot's new item is a renewal that another will soon follow."""
+    def describe_next(self, topic: str, use: ChannelUse, *, is_routine: bool) -> None:
+        """Record the allowance of a new item, and whether it is a renewal that another follows."""
+        if topic not in self._uses or use < self._uses[topic]:
+            self._uses[topic] = use
         if is_routine:
             self._routine.add(topic)
         else:
@@ -110,6 +120,7 @@ class OwnItems:
     def close(self, subject: str) -> None:
         """Drop the unsent item on a subject that is no longer open."""
         self._unsent.pop(subject, None)
+        self._uses.pop(subject, None)
 
     def resend_to_new_gatherer(self, now_ns: int) -> None:
         """Queue the items again that the previous gatherer may not have passed on."""
@@ -135,28 +146,42 @@ class OwnItems:
         if self._repeats:
             self._repeat_due_items(now_ns)
 
-    def send_queued(self, now_ns: int, *, may_send: bool) -> None:
-        """
-        Send the queued items, as far as the pace allows.
+    def send_queued(self, now_ns: int) -> None:
+        """Send the queued items, as far as their allowances and this robot's turn allow."""
+        if not self._unsent:
+            return
+        waiting: dict[ChannelUse, list[str]] = {}
+        for topic, unsent in self._unsent.items():
+            if unsent.use is not ChannelUse.BELIEFS and self._is_renewal_due(topic, unsent, now_ns):
+                self._pace.on_wait(topic, unsent.use, now_ns - unsent.since_ns, now_ns)
+                # Noise must not cost a subject the renewals that a quiet one gets.
+                unsent.use = ChannelUse.BELIEFS
+                unsent.since_ns = now_ns
+            waiting.setdefault(unsent.use, []).append(topic)
+        for use, topics in sorted(waiting.items()):
+            if self._receivers.gathers and self._is_open(use, now_ns):
+                turn_ns = self._unsent[topics[0]].since_ns + self._turn_delay_ns
+                if now_ns < turn_ns:
+                    self.turn_ns = min(turn_ns, self.turn_ns or turn_ns)
+                    continue
+            while topics and self._is_open(use, now_ns) and self._send_packet(topics, use, now_ns):
+                topics[:] = [topic for topic in topics if topic in self._unsent]
+            if topics and not self._is_open(use, now_ns):
+                for topic in topics:
+                    self._pace.on_wait(topic, use, now_ns - self._unsent[topic].since_ns, now_ns)
 
-        :param may_send: whether the allowance was open before the other messages of this step.
-        """
-        if may_send and self._receivers.gathers and self._unsent:
-            may_send = self._is_own_turn(now_ns)
-        while may_send and self._unsent:
-            may_send = self._send_packet(now_ns) and self._pace.own.is_open(now_ns)
-        # The pace learns how long new evidence has waited for it.
-        since_ns = None
-        if self._unsent and not self._pace.own.is_open(now_ns):
-            since_ns = next(iter(self._unsent.values())).since_ns
-        self._pace.set_waiting(since_ns, now_ns)
+    def _is_open(self, use: ChannelUse, now_ns: int) -> bool:
+        """Return whether a use may send; noisy subjects also wait while quiet ones are in debt."""
+        allowances = self._allowances
+        return (
+            allowances[use].opens_ns <= now_ns and allowances[ChannelUse.BELIEFS].opens_ns <= now_ns
+        )
 
-    def _is_own_turn(self, now_ns: int) -> bool:
-        """Return whether the oldest item has waited for this robot's turn, or else plan that."""
-        turn_ns = next(iter(self._unsent.values())).since_ns + self._turn_delay_ns
-        if now_ns < turn_ns:
-            self.turn_ns = turn_ns
-        return now_ns >= turn_ns
+    def _is_renewal_due(self, topic: str, unsent: _Unsent, now_ns: int) -> bool:
+        policy = self._core.coordinator.policy(topic)
+        life_ns = policy.evidence_age_max_ns if policy else 0
+        period_ns = renewal_period_ns(len(self._core.config.robots), life_ns or None)
+        return now_ns - unsent.since_ns >= period_ns
 
     def _plan_repeats(self, topic: str) -> None:
         links = self._sender.links
@@ -171,22 +196,24 @@ class OwnItems:
     def _repeat_due_items(self, now_ns: int) -> None:
         relay = self._relay
         due = [topic for topic, (tick, _) in self._repeats.items() if tick <= relay.now]
-        packet = _Packet()
-        for topic in due:
-            if topic in self._unsent or not self._pace.repairs.is_open(now_ns):
-                continue
-            item = relay.item_to_send(topic, self._robot)
-            if item is None or not self._needs_repeats(topic):
-                del self._repeats[topic]
-                continue
-            if not packet.has_room(item):
-                self._pace.repairs.spend(self._packet_cost_ns(packet), now_ns)
-                packet = _Packet()
-            if self._send(item, packet, now_ns, can_wait=True, is_repeat=True):
-                _, interval = self._repeats.pop(topic)
-                longer = min(2 * interval, REPEAT_PERIODS_MAX * relay.hello_ticks)
-                self._repeats[topic] = relay.now + interval, longer
-        self._pace.repairs.spend(self._packet_cost_ns(packet), now_ns)
+        repairs = self._allowances[ChannelUse.REPAIRS]
+        items = []
+        for topic in due if repairs.is_open(now_ns) else ():
+            if topic not in self._unsent:
+                item = relay.item_to_send(topic, self._robot)
+                if item is None or not self._needs_repeats(topic):
+                    del self._repeats[topic]
+                else:
+                    items.append(item)
+        while items and repairs.is_open(now_ns):
+            packet = _Packet()
+            for item in take_packet(items, item_bytes):
+                del items[0]
+                if self._send(item, packet, now_ns, can_wait=True, is_repeat=True):
+                    _, interval = self._repeats.pop(item.topic)
+                    longer = min(2 * interval, REPEAT_PERIODS_MAX * relay.hello_ticks)
+                    self._repeats[item.topic] = relay.now + interval, longer
+            repairs.spend(packet.cost_ns, now_ns)
 
     def _needs_repeats(self, topic: str) -> bool:
         return self._receivers.gathers or (
@@ -196,29 +223,30 @@ class OwnItems:
     # -- sending -----------------------------------------------------------------------------------
 
     def _queue(self, topic: str, now_ns: int) -> None:
-        unsent = self._unsent.setdefault(topic, _Unsent(now_ns))
+        use = self._uses.pop(topic, ChannelUse.BELIEFS)
+        unsent = self._unsent.setdefault(topic, _Unsent(now_ns, use))
+        if use < unsent.use:
+            unsent.use = use
+            unsent.since_ns = now_ns
         unsent.can_wait &= topic in self._routine
 
-    def _send_packet(self, now_ns: int) -> bool:
-        """Send the oldest items that fit into a packet; return whether any has left the queue."""
+    def _send_packet(self, topics: Sequence[str], use: ChannelUse, now_ns: int) -> bool:
+        """Send the oldest items that fit into a packet; return whether there was any."""
+        has_sent = False
         packet = _Packet()
-        done = []
-        for topic, unsent in self._unsent.items():
-            item = self._relay.item_to_send(topic, self._robot)
-            if item is not None and not packet.has_room(item):
-                break
-            if item is None or self._send(item, packet, now_ns, can_wait=unsent.can_wait):
-                done.append(topic)
-        for topic in done:
-            del self._unsent[topic]
-        self._pace.own.spend(self._packet_cost_ns(packet), now_ns)
-        return bool(done)
+        for item in take_packet(self._live_items(topics), item_bytes):
+            if self._send(item, packet, now_ns, can_wait=self._unsent[item.topic].can_wait):
+                del self._unsent[item.topic]
+                has_sent = True
+        self._allowances[use].spend(packet.cost_ns, now_ns)
+        return has_sent
 
-    def _packet_cost_ns(self, packet: _Packet) -> int:
-        cost_ns = packet.passing_on_ns
-        for copies, size_bytes in packet.bytes_by_copies.items():
-            cost_ns += airtime_ns(size_bytes, copies)
-        return cost_ns
+    def _live_items(self, topics: Sequence[str]) -> Iterator[RelayItem]:
+        for topic in topics:
+            if (item := self._relay.item_to_send(topic, self._robot)) is None:
+                del self._unsent[topic]
+            else:
+                yield item
 
     def _send(
         self,

@@ -7,10 +7,11 @@ objection to it, to withdraw it. It also needs the shortlist, to tell whether it
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from operator import itemgetter
 
-from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns
+from swarm_consensus.core.base.airtime import airtime_ns, take_packet
 from swarm_consensus.core.decide.answers.objections import Objection
 from swarm_consensus.core.decide.answers.support import Support
 from swarm_consensus.core.decide.answers.support_report import (
@@ -21,13 +22,13 @@ from swarm_consensus.core.decide.answers.support_report import (
     SupportReport,
 )
 from swarm_consensus.core.decide.exchange.own_beliefs import RENEWAL_NS_MIN, RENEWALS_PER_LIFE
-from swarm_consensus.core.decide.exchange.pace import EvidencePace
 from swarm_consensus.core.decide.fusion.drift import Drift
 from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, Shortlist
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.timers import SubjectTimers
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.radio.runtime.channel import ChannelUse
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 
 # Factor on the time between reports in a crowded swarm (`Overlay`).
@@ -48,9 +49,9 @@ class _Reported:
 class SupportReports:
     """Sends reports as the leader, and takes them as a learner."""
 
-    def __init__(self, core: Core, pace: EvidencePace) -> None:
+    def __init__(self, core: Core) -> None:
         self._core = core
-        self._pace = pace
+        self._allowance = core.sender.channel.allowances[ChannelUse.REPORTS]
         self._coordinator = core.coordinator
         self._objections = core.coordinator.support.objections
         self._reported: dict[str, _Reported] = {}
@@ -115,7 +116,7 @@ class SupportReports:
         for subject in judged:
             if (policy := self._committed_policy(subject)) is not None:
                 self._timers.set_earlier(subject, self._next_report_ns(subject, policy, now_ns))
-        if self._pace.reports.is_open(now_ns) and (due := self._timers.take_due(now_ns)):
+        if self._allowance.is_open(now_ns) and (due := self._timers.take_due(now_ns)):
             self._send_reports(due, now_ns)
 
     def _send_reports(self, subjects: Sequence[str], now_ns: int) -> None:
@@ -126,8 +127,28 @@ class SupportReports:
         if not learners:
             return
         is_crowded = core.sender.overlay.is_crowded
-        sent_bytes = 0
-        for place, subject in enumerate(subjects):
+        reports = self._sized_reports(subjects, now_ns)
+        sent = take_packet(reports, itemgetter(1)) if is_crowded else list(reports)
+        if not sent:
+            return
+        for report, _ in sent:
+            subject = report.subject
+            core.sender.offer(report, learners, f'support {subject}')
+            policy = self._committed_policy(subject)
+            if policy is not None and subject in self._coordinator.subjects.open:
+                newest = self._coordinator.support.recent_supports(subject)[-1]
+                self._record_report(subject, policy, newest, report.shortlist, now_ns)
+        self._allowance.spend(airtime_ns(sum(size for _, size in sent), len(learners)), now_ns)
+        if is_crowded:
+            for waiting in subjects[subjects.index(subject) + 1 :]:
+                self._timers.set(waiting, now_ns)
+            core.sender.send_evidence_now()
+
+    def _sized_reports(
+        self, subjects: Sequence[str], now_ns: int
+    ) -> Iterator[tuple[SupportReport, int]]:
+        is_crowded = self._core.sender.overlay.is_crowded
+        for subject in subjects:
             policy = self._committed_policy(subject)
             supports = self._coordinator.support.recent_supports(subject)
             if policy is None or not supports:
@@ -136,19 +157,7 @@ class SupportReports:
             told = tuple(_as_reported(support, now_ns) for support in supports)
             objection = _as_reported_objection(self._objections.get(subject), is_crowded, now_ns)
             report = SupportReport(subject, policy.labels_hash, told, shortlist, objection)
-            size_bytes = len(MESSAGES.encode(report))
-            if is_crowded and sent_bytes and sent_bytes + size_bytes > PAYLOAD_BYTES:
-                for waiting in subjects[place:]:
-                    self._timers.set(waiting, now_ns)
-                break
-            core.sender.offer(report, learners, f'support {subject}')
-            sent_bytes += size_bytes
-            if subject in self._coordinator.subjects.open:
-                self._record_report(subject, policy, supports[-1], shortlist, now_ns)
-        if sent_bytes:
-            self._pace.reports.spend(airtime_ns(sent_bytes, len(learners)), now_ns)
-            if is_crowded:
-                core.sender.send_evidence_now()
+            yield report, len(MESSAGES.encode(report))
 
     def _next_report_ns(self, subject: str, policy: Policy, now_ns: int) -> int:
         # Routine reports on all subjects leave together, in one frame.

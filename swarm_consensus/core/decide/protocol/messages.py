@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from operator import attrgetter
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, UNSIGNED_64, Bounds
@@ -68,6 +70,8 @@ class RelayItem:
         return _ITEM_NUMBERS_BYTES + texts + len(self.body) + len(self.signature)
 
 
+item_bytes: Callable[[RelayItem], int] = attrgetter('size_bytes')
+
 # (incarnation, sequence)
 Version = tuple[int, int]
 # (topic, digest of the items held for it)
@@ -123,14 +127,6 @@ class Gathered:
     """Like `Items`, from a robot that offers to pass on further items although it does not lead."""
 
     items: Annotated[tuple[RelayItem, ...], Bounds(length_max=ITEMS_MAX)]
-
-
-@value
-class DelayProbe:
-    """Measures the round trip in the traffic class of evidence (`EvidencePace`); it is echoed."""
-
-    number: int
-    is_reply: bool
 
 
 # (robot, incarnation, sequence)

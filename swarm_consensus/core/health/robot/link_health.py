@@ -62,7 +62,7 @@ class LinkHealth:
         links = self._sender.links
         meters = [links.meter(robot) for robot in self._since_ns]
         symptoms_ns = [meter.lost_ns for meter in meters if meter.lost_ns and meter.loss >= LOSSY]
-        if links.repair.is_overloaded(now_ns):
+        if self._sender.channel.queue.is_overloaded(now_ns):
             symptoms_ns.append(now_ns)
         self._impairment.update(symptoms_ns, now_ns)
         # A path that is always slow suspends repair for good, which is harmless without loss.

@@ -5,11 +5,15 @@ The greater claim wins (messages.py), regardless of sender and order, with one e
 claim counts only as a suspicion if this robot heard the member recently, or if the claim arrives in
 a full-state comparison, as when partitions reconnect. Each partition has declared the other dead,
 so accepting those claims would report live robots dead before they could refute.
+
+In a large swarm, several refutations in a short time are a *wave*: a partition or an overload has
+ended, and the other suspicions are probably false too. They do not expire during a wave. In
+a small swarm, a wave begins when a robot that has accused all others hears one again.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Iterator
 from dataclasses import dataclass
 import math
@@ -19,6 +23,11 @@ from swarm_consensus.core.members.protocol.effects import MemberEvent, News
 from swarm_consensus.core.members.protocol.messages import AGE_S_MAX, Claim, MemberState
 
 LONG_AGO = -(2**62)
+# A wave has this many refutations within this many rounds of probes.
+WAVE_REFUTATIONS = 3
+WAVE_ROUNDS = 8
+# A wave extends a suspicion to at most this multiple of its longest timeout.
+WAVE_STRETCH_MAX = 3
 
 
 def timeout_ticks(confirmations: int, wanted: int, shortest: int, longest: int) -> int:
@@ -71,6 +80,10 @@ class Suspicion:
             self.confirmations, self._wanted, self._shortest, self._longest
         )
 
+    def due_after(self, wave_until: int) -> int:
+        """Return `due`, if a wave of refutations lasts until a given tick."""
+        return max(self.due, min(wave_until, self._began + WAVE_STRETCH_MAX * self._longest))
+
 
 @dataclass(slots=True)
 class MemberRecord:
@@ -110,6 +123,7 @@ class MemberTable:
 
     :ivar now: current tick, maintained by the caller.
     :ivar watched: neighbours that are heard regularly; () means all robots in range.
+    :ivar wave_until: the tick at which the last wave of refutations ends.
     :ivar events: pending membership events.
     :ivar news: pending claims to gossip.
     :ivar dropped: number of rejected claims, by reason.
@@ -124,6 +138,8 @@ class MemberTable:
         self._present = 0
         self.now = 0
         self.watched: tuple[str, ...] = ()
+        self._refuted_at = deque([LONG_AGO] * WAVE_REFUTATIONS, maxlen=WAVE_REFUTATIONS)
+        self.wave_until = LONG_AGO
         self.events: list[MemberEvent] = []
         self.news: list[Claim] = []
         self.dropped: Counter[str] = Counter()
@@ -170,7 +186,8 @@ class MemberTable:
     @property
     def due(self) -> int | None:
         """Return the tick at which the next suspicion expires, or None if there is none."""
-        return min((each.due for each in self._suspects.values()), default=None)
+        suspicions = self._suspects.values()
+        return min((each.due_after(self.wave_until) for each in suspicions), default=None)
 
     # -- input -------------------------------------------------------------------------------------
 
@@ -237,7 +254,7 @@ class MemberTable:
     def expire_suspicions(self) -> None:
         """Declare suspects dead once their suspicion has timed out."""
         for robot, suspicion in tuple(self._suspects.items()):
-            if self.now >= suspicion.due:
+            if self.now >= suspicion.due_after(self.wave_until):
                 member = self._members[robot]
                 self._mark_departed(member, MemberState.DEAD, self._config.robot, self.now)
                 self.news.append(self.claim_about(member))
@@ -310,6 +327,10 @@ class MemberTable:
         if before is not MemberState.ALIVE:
             member.state = MemberState.ALIVE
             member.since = self.now
+            if self.watched and not rebooted:
+                self._refuted_at.append(self.now)
+                until = self._refuted_at[0] + WAVE_ROUNDS * self._config.probe_ticks
+                self.wave_until = max(self.wave_until, until)
         self.changes += 1
         if not before.is_member:
             self._present += 1
@@ -340,7 +361,7 @@ class MemberTable:
 
     def _should_only_suspect(self, member: MemberRecord) -> bool:
         """Return whether a DEAD claim about this member counts only as a suspicion."""
-        if self.is_recently_heard(member):
+        if self.is_recently_heard(member) or (self.watched and self.now < self.wave_until):
             return True
         # Most robots are never fresh here, so give them the same time to refute as a neighbour.
         recent = (

@@ -32,6 +32,8 @@ NUMBER_BITS = 30
 # Factor on `silence_ticks_min` if a round probes several robots. That is more often a full channel
 # than several failures, and each false suspicion is broadcast.
 SEVERAL_SILENT_STRETCH = 2
+# The same during a wave of refutations (member_table.py), whose gossip delays the heartbeats.
+WAVE_STRETCH = 4
 
 
 @dataclass(slots=True)
@@ -230,6 +232,8 @@ class Probes:
         if member is None or not self.silence_ticks_min:
             return False
         stretch = SEVERAL_SILENT_STRETCH if len(current.asked) > 1 else 1
+        if at < self._table.wave_until:
+            stretch = WAVE_STRETCH
         return at - member.heard_at < self.silence_ticks_min * stretch
 
     def _reconnect(self) -> None:

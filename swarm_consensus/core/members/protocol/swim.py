@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection, Iterable
+from operator import attrgetter
 from random import Random
 
 from swarm_consensus.core.base.values import value
@@ -29,6 +30,10 @@ from swarm_consensus.core.members.protocol.probes import Probes
 
 # Number of times a robot rechecks the peers it accused while it was partitioned.
 RECHECKS = 5
+# So many updates fit into the packet of a heartbeat.
+REPEATS_MAX = 16
+# They were broadcast before, so a few copies are enough, counting those of the neighbours.
+REPEATED_COPIES = 3
 
 
 @value
@@ -52,6 +57,7 @@ class Swim:
 
     :param random: random source; its sequence must differ between robots and between boots.
     :ivar throttled: set by the caller; delays gossip, and warns only accused neighbours.
+    :ivar piggybacks: set by the caller; updates are then repeated only through `take_repeats`.
     """
 
     def __init__(self, config: SwimConfig, random: Random) -> None:
@@ -63,6 +69,8 @@ class Swim:
         self._push_pull = PushPull(config, self._table, random)
         self._news = Dissemination()
         self.throttled = False
+        self.piggybacks = False
+        self._must_announce = False
         self._audience: tuple[str, ...] = ()
         # Robots that this one has accused, and claims about them to broadcast to all robots.
         self._accused: set[str] = set()
@@ -152,12 +160,16 @@ class Swim:
         """
         self._awareness.apply_delta(1)
 
+    def compare_soon(self) -> None:
+        """Compare the state with a peer at the next tick, because news may have been missed."""
+        self._push_pull.due = self._table.now
+
     def ticks_until_due(self) -> int:
         """Return the number of ticks (at least 1) until a timer could fire."""
         if self._left:
             return self._config.probe_ticks
         due = min(self._probes.due, self._push_pull.due)
-        if self._news.queued_updates:
+        if self._has_gossip:
             due = min(due, self._gossip_at)
         if self._table.due is not None:
             due = min(due, self._table.due)
@@ -245,6 +257,16 @@ class Swim:
             self._left = True
             self._sends = [SwimSend((), MemberGossip((self._own_claim(MemberState.LEFT),)))]
 
+    def take_repeats(self) -> MemberGossip | None:
+        """Return queued updates for a frame that is sent anyway."""
+        claims = self._news.take(REPEATS_MAX, REPEATED_COPIES)
+        return MemberGossip(claims) if claims else None
+
+    @property
+    def _has_gossip(self) -> bool:
+        is_urgent = self._must_announce or bool(self._for_all)
+        return bool(self._news.queued_updates) and (is_urgent or not self.piggybacks)
+
     def take_effects(self) -> SwimEffects | None:
         """Return the effects queued since the last call, or None."""
         events = self._table.events
@@ -278,6 +300,8 @@ class Swim:
     def _recheck_accusations(self, peer: str) -> None:
         """Ask a peer about the robots that this one accused while it was partitioned."""
         self._recheck_at = self._table.now + self._config.probe_ticks
+        # The suspects need time to refute, before the peers' own suspicions confirm these.
+        self._table.wave_until = max(self._table.wave_until, self._recheck_at)
         self._unconfirmed = {robot: left - 1 for robot, left in self._unconfirmed.items() if left}
         # No table has this digest, so the peer responds with its full state.
         self._sends.append(SwimSend((peer,), Digest(0)))
@@ -335,11 +359,14 @@ class Swim:
             self._awareness.apply_delta(1)
         self._refutations = claim.refutations + 1
         self._announce(self._own_claim(MemberState.ALIVE))
+        if self.piggybacks:
+            self._for_all[claim.robot] = self._own_claim(MemberState.ALIVE)
 
     def _announce(self, claim: Claim) -> None:
         """Gossip a claim immediately, and then as often as any other update."""
         self._news.add(claim)
         self._gossip_at = self._table.now
+        self._must_announce = True
 
     def _notify_accused(self, member: MemberRecord) -> None:
         """
@@ -394,7 +421,11 @@ class Swim:
                 continue
             if claim.robot in self._accused and not claim.accuser:
                 self._accused.remove(claim.robot)
-                self._for_all[claim.robot] = claim
+                if self.piggybacks:
+                    # The robot broadcasts its refutation itself, once for all its accusers.
+                    self._for_all.pop(claim.robot, None)
+                else:
+                    self._for_all[claim.robot] = claim
             if not self._news.queued_updates:
                 # Delay the gossip: peers received this too, and some will have sent it by then.
                 self._gossip_at = now + 1 + self._random.randrange(self._config.gossip_ticks)
@@ -407,12 +438,13 @@ class Swim:
         self._sends += self._probes.send + self._push_pull.send
         self._probes.send.clear()
         self._push_pull.send.clear()
-        if not self._news.queued_updates:
+        if not self._has_gossip:
             return
         rested = now - self._gossiped_at >= self._config.gossip_ticks
         if self.throttled:
             self._gossip_at = max(self._gossip_at, now + 1)
         elif now >= self._gossip_at or (self._sends and rested):
+            self._must_announce = False
             self._gossiped_at = now
             self._gossip_at = now + self._config.gossip_ticks
             self._sends.append(
@@ -421,6 +453,11 @@ class Swim:
                 )
             )
             claims = tuple(self._for_all.values())
+            if now < table.wave_until:
+                # These accusations are probably outdated, so only the accused learn of them.
+                for claim in filter(attrgetter('accuser'), claims):
+                    self._sends.append(SwimSend((claim.robot,), MemberGossip((claim,))))
+                claims = tuple(claim for claim in claims if not claim.accuser)
             self._for_all = {}
             for first in range(0, len(claims) if self._audience else 0, PAGE):
                 self._sends.append(SwimSend((), MemberGossip(claims[first : first + PAGE])))

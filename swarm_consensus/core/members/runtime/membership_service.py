@@ -12,6 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.core.members.messages import MemberChanged
@@ -38,6 +39,8 @@ OVERLOAD_STRETCH = 4
 # In a crowded swarm, a burst of evidence delays frames for longer than a probe waits, and each
 # false suspicion is broadcast. So a robot is suspected only after this part of `peer_timeout`.
 CROWDED_SILENCE_PERCENT = 90
+# The factor on that time while the channel is congested, and for a while afterwards.
+CONGESTED_STRETCH = 2
 # Maximum number of silent robots probed by one message.
 TARGETS = 8
 GOSSIP_NS = SECOND // 10
@@ -126,8 +129,9 @@ class MembershipService:
         self._stretch = 1
         self._remainder = 0
         self._stall_ticks = max(1, config.probe_timeout_ns // config.tick_ns)
-        timeout_ticks = config.peer_timeout_ns // config.tick_ns
-        self._crowded_silence_ticks = timeout_ticks * CROWDED_SILENCE_PERCENT // 100
+        self._paused_ticks = 0
+        self._timeout_ticks = config.peer_timeout_ns // config.tick_ns
+        self._crowded_silence_ticks = self._timeout_ticks * CROWDED_SILENCE_PERCENT // 100
         self._members = members
         self._elapsed = 0
         self._due = 1
@@ -137,7 +141,12 @@ class MembershipService:
     @property
     def members(self) -> tuple[MemberView, ...]:
         """Return the state of all other robots, sorted by name."""
-        return self._swim.members()
+        if self._paused_ticks < self._timeout_ticks:
+            return self._swim.members()
+        return tuple(
+            replace(each, state=MemberState.SUSPECT) if each.state is MemberState.ALIVE else each
+            for each in self._swim.members()
+        )
 
     def incarnation(self, robot: str) -> int:
         """Return a robot's newest known incarnation, or 0 if it is unknown."""
@@ -163,7 +172,7 @@ class MembershipService:
         """Return the number of ticks, at least 1, until the next timer is due."""
         return max(1, self._due - self._elapsed)
 
-    def pass_time(self, ticks: int, planned: int, overloaded: bool = False) -> None:
+    def pass_time(self, ticks: int, planned: int, *, overloaded: bool, is_cut_off: bool) -> None:
         """
         Count elapsed ticks.
 
@@ -171,7 +180,15 @@ class MembershipService:
             replies may be unread, so the stall does not count against timeouts.
         :param overloaded: whether replies wait in a full channel. The timers then run slower, since
             gossip about false suspicions would keep the channel full.
+        :param is_cut_off: whether none of many peers is heard. The timers then stand, since this
+            robot's radio is more likely to have failed than all others.
         """
+        if is_cut_off:
+            self._paused_ticks += ticks
+            return
+        if self._paused_ticks >= self._timeout_ticks:
+            self._swim.compare_soon()
+        self._paused_ticks = 0
         if ticks > planned + self._stall_ticks:
             self._swim.on_stall()
         else:
@@ -199,9 +216,17 @@ class MembershipService:
         overlay = sender.overlay
         watched = overlay.ring if overlay.audience else ()
         voters = sender.links.voters
-        silence_ticks = self._crowded_silence_ticks if overlay.is_crowded else 0
+        silence_ticks = 0
+        if overlay.is_crowded:
+            is_congested = bool(sender.links.repair.suspended_ns(now_ns))
+            silence_ticks = self._crowded_silence_ticks * (CONGESTED_STRETCH if is_congested else 1)
         self._swim.set_neighbours(watched, overlay.audience, voters, silence_ticks)
         self._swim.throttled = overlay.is_throttled(now_ns)
+        # An update is broadcast. If all robots relayed it at once, it would cost ten times as much.
+        self._swim.piggybacks = overlay.is_crowded and overlay.gathers
+        if self._swim.piggybacks and not sender.waits_for_heartbeat(MemberGossip):
+            if repeats := self._swim.take_repeats():
+                sender.gossip_with_heartbeat(repeats)
         if self._elapsed >= self._due:
             self._apply_elapsed_ticks(now_ns)
         effects = self._swim.take_effects()

@@ -2,8 +2,8 @@
 Catching up after a short gap in the radio, such as a change of access point (docs/traffic.md).
 
 The leader's heartbeats and their responses are regular, so a robot that hears nobody for longer
-than their period is cut off. It then probes on every tick, or in a crowded swarm once in that
-period. On the first frame that arrives, it sends its recent evidence again and asks its peers for
+than their period is cut off. It then probes on every tick, unless it is a learner of a crowded
+swarm. On the first frame that arrives, it sends its recent evidence again and asks its peers for
 what it missed.
 """
 
@@ -42,8 +42,6 @@ class Roaming(Feature):
         self._appended_ns = self._heard_ns
         # The last known leader, since a robot that campaigns forgets it.
         self._leader = ''
-        # The earliest time of the next probe.
-        self._probe_ns = self._heard_ns
         # By peer, when it may be answered again.
         self._answer_from_ns: dict[str, int] = {}
 
@@ -61,7 +59,8 @@ class Roaming(Feature):
     def _catch_up(self, silence_ns: int) -> None:
         core = self._core
         robot = self._config.robot
-        peers = {*core.sender.overlay.ring, self._leader} - {robot}
+        ring = () if self._is_one_of_many else core.sender.overlay.ring
+        peers = {*ring, self._leader} - {robot}
         # A full channel can silence all learners at once, and their repeats would add to it.
         urgent = not core.sender.overlay.large
         core.sender.offer(Resync(silence_ns // MILLISECOND), tuple(sorted(peers)), urgent=urgent)
@@ -78,11 +77,15 @@ class Roaming(Feature):
         if self._is_in_gap(now_ns):
             if self._leader == self._config.robot:
                 self._core.raft.resync(self._leader)
-            elif now_ns >= self._probe_ns:
+            elif not self._is_one_of_many:
                 self._core.sender.offer(Resync(0), (self._leader,), PROBE_KEY)
-                # A full channel silences all learners at once.
-                if self._core.sender.overlay.is_crowded:
-                    self._probe_ns = now_ns + self._heartbeat_ns
+
+    @property
+    def _is_one_of_many(self) -> bool:
+        """Whether this is a learner of a crowded swarm; a full channel silences all of those."""
+        core = self._core
+        is_voter = self._config.robot in core.raft.membership.voters
+        return core.sender.overlay.is_crowded and not is_voter
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks until the silence is a gap."""

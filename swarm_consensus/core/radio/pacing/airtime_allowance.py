@@ -2,47 +2,35 @@
 
 from __future__ import annotations
 
-import math
-
 from swarm_consensus.core.base.units import SECOND
-
-SCALE_MIN = 0.1
-SCALE_MAX = 100.0
 
 
 class AirtimeAllowance:
     """
     Airtime that accrues at a steady rate. A message of any size may leave unless there is a debt.
 
-    There is no limit until `set_share` is called.
-
+    :ivar rate: as a share of the reference channel's time.
     :ivar burst_ns: for how long an allowance that is not used saves up.
-    :ivar scale: a factor on the rate, for a channel that is slower or faster than the reference.
+    :ivar opens_ns: the time by which all airtime so far is earned, so that a message may leave (the
+        virtual scheduling of ITU-T I.371).
     """
 
-    def __init__(self, now_ns: int) -> None:
-        self._share = math.inf
+    def __init__(self, rate: float, now_ns: int) -> None:
+        self.rate = rate
         self.burst_ns = SECOND
-        self.scale = 1.0
-        # The time by which all airtime so far is earned (the virtual scheduling of ITU-T I.371).
-        self._paid_at_ns = now_ns - self.burst_ns
+        self.opens_ns = now_ns - self.burst_ns
         # The time that it takes to earn the airtime spent since the last `take_usage`.
         self._used_ns = 0
         self._was_exhausted = False
 
-    @property
-    def opens_ns(self) -> int:
-        """Return the time from which a message may leave."""
-        return self._paid_at_ns
-
     def is_open(self, now_ns: int) -> bool:
         """Return whether a message may leave."""
-        return self._paid_at_ns <= now_ns
+        return self.opens_ns <= now_ns
 
     def spend(self, airtime_ns: int, now_ns: int) -> None:
         """Charge the airtime of a message."""
-        duration_ns = int(airtime_ns / (self._share * self.scale))
-        self._paid_at_ns = max(self._paid_at_ns, now_ns - self.burst_ns) + duration_ns
+        duration_ns = int(airtime_ns / self.rate)
+        self.opens_ns = max(self.opens_ns, now_ns - self.burst_ns) + duration_ns
         self._used_ns += duration_ns
 
     def mark_exhausted(self) -> None:
@@ -58,17 +46,8 @@ class AirtimeAllowance:
         self._was_exhausted = False
         return usage
 
-    def set_share(self, share: float, now_ns: int) -> None:
-        """Set the rate, as a share of the reference channel's time."""
-        self._stretch_debt(self._share / share, now_ns)
-        self._share = share
-
-    def rescale(self, factor: float, now_ns: int) -> None:
-        """Multiply the scale, within its limits."""
-        scale = min(max(self.scale * factor, SCALE_MIN), SCALE_MAX)
-        self._stretch_debt(self.scale / scale, now_ns)
-        self.scale = scale
-
-    def _stretch_debt(self, factor: float, now_ns: int) -> None:
-        if self._paid_at_ns > now_ns:
-            self._paid_at_ns = now_ns + int((self._paid_at_ns - now_ns) * factor)
+    def set_rate(self, rate: float, now_ns: int) -> None:
+        """Change the rate, also for an open debt."""
+        if self.opens_ns > now_ns:
+            self.opens_ns = now_ns + int((self.opens_ns - now_ns) * self.rate / rate)
+        self.rate = rate

@@ -41,6 +41,7 @@ from swarm_consensus.core.members.name_claim import NameInUse, Presence
 from swarm_consensus.core.members.overlay import Reachability
 from swarm_consensus.core.members.past import BootReport
 from swarm_consensus.core.members.protocol import messages as swim
+from swarm_consensus.core.radio.link_meter import DelayProbe
 from swarm_consensus.core.radio.links import LINK_MESSAGES
 from swarm_consensus.core.radio.wire.codec import Codec, reference_to
 from swarm_consensus.core.radio.wire.frame import TrafficClass
@@ -114,7 +115,7 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (42, SupportReport, MessageRules(_BELIEF)),
     (43, fusion.PassOn, MessageRules(_BELIEF)),
     (44, fusion.Gathered, MessageRules(_BELIEF)),
-    (45, fusion.DelayProbe, MessageRules(_BELIEF)),
+    (45, DelayProbe, MessageRules(_BELIEF)),
     (48, Presence, MessageRules(_ELECTION, coalescing=_coalesce_by())),
     (49, NameInUse, MessageRules(_ELECTION)),
     (50, HandoverRequest, MessageRules(_ELECTION, named_only=True, log_guests=True)),

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.reasons import OVER_BUDGET
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.log.raft.effects import Send
@@ -21,15 +22,17 @@ from swarm_consensus.core.log.raft.messages import (
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.loop.values.ports import Transport
 from swarm_consensus.core.members.name_claim import Presence
-from swarm_consensus.core.members.overlay import SMALL_SWARM, Overlay
+from swarm_consensus.core.members.overlay import Overlay
 from swarm_consensus.core.members.peer_tracker import PeerTracker
 from swarm_consensus.core.members.ring import ring_neighbours
-from swarm_consensus.core.radio.link_meter import outage_ns
+from swarm_consensus.core.radio.link_meter import DelayProbe, outage_ns
 from swarm_consensus.core.radio.links import Links
 from swarm_consensus.core.radio.outbox import EnqueueResult, FrameKind, Outbox
 from swarm_consensus.core.radio.pacing.budget import Budget, TokenBucket
+from swarm_consensus.core.radio.pacing.queue import QueueEstimate
 from swarm_consensus.core.radio.pacing.repair import RepairGate
 from swarm_consensus.core.radio.radio import Radio
+from swarm_consensus.core.radio.runtime.channel import RadioChannel
 from swarm_consensus.core.radio.runtime.message_kinds import KINDS, MESSAGES, coalescing_key
 from swarm_consensus.core.radio.wire.compression import Compressor
 from swarm_consensus.core.radio.wire.errors import EncodeError
@@ -51,8 +54,6 @@ if TYPE_CHECKING:
 DELAY_MAX_MS = 500
 # Share of a byte budget that the extra probes of all lanes may use.
 PROBES_PERCENT = 5
-# Among more robots, evidence and agreements are not acknowledged: they grow quadratically.
-REPAIR_ROBOTS_MAX = 10
 # A link sends CREDIT_SWARM / robots frames of fast repair without a response, at least CREDIT_MIN.
 CREDIT_SWARM = 80
 CREDIT_MIN = 4
@@ -131,7 +132,20 @@ class Sender:
         self._others = len(config.robots) - 1
         self._peers = peers
         self._dropped = dropped
-        self.links = self._build_links(applied)
+        # `bytes_per_second` does not count acknowledgements and retransmissions.
+        may_repair = config.loss_repair and not config.bytes_per_second
+        queue = QueueEstimate(config.tick_ns, detects_overload=may_repair)
+        repair = RepairGate(queue, enabled=may_repair)
+        self.links = self._build_links(applied, queue, repair)
+        self.channel = RadioChannel(
+            self.overlay,
+            self.radio,
+            queue=queue,
+            repair=repair,
+            send=self._offer_probe,
+            probe_number=nonce % (1 << 30),
+            now_ns=now_ns,
+        )
         self._outbox.packet_bytes = self.links.batch_bytes
         # A commit index for the followers, sent separately only if no append carries it soon. This
         # halves the message count of a robot that proposes sequentially.
@@ -140,14 +154,14 @@ class Sender:
         # Appends for many learners are sent after the step, so that responses to clients go first.
         self._deferred: list[Send] = []
 
-    def _build_links(self, applied: Callable[[], int]) -> Links:
+    def _build_links(
+        self, applied: Callable[[], int], queue: QueueEstimate, repair: RepairGate
+    ) -> Links:
         config = self._config
         probe_allowance = None
         if self.budgeted:
             share = min(budget.rate for budget in self._budgets) * PROBES_PERCENT // 100
             probe_allowance = TokenBucket(share, share, self.now_ns)
-        # `bytes_per_second` does not count acknowledgements and retransmissions.
-        may_repair = config.loss_repair and not config.bytes_per_second
         return Links(
             self._outbox.framer,
             MESSAGES,
@@ -157,8 +171,9 @@ class Sender:
             applied=applied,
             dropped=self._dropped,
             probe_allowance=probe_allowance,
-            repair=RepairGate(config.tick_ns, enabled=may_repair),
-            credit_max=max(CREDIT_MIN, CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))),
+            queue=queue,
+            repair=repair,
+            credit_max=max(CREDIT_MIN, CREDIT_SWARM // max(Scale.MEDIUM - 1, len(config.robots))),
         )
 
     @property
@@ -197,18 +212,29 @@ class Sender:
             Messages of elections, the log and the agreement are classified without this flag.
         :param clear: whether it is broadcast unencrypted, for members that may lack the frame key.
         """
+        if in_class is None:
+            in_class = KINDS[type(message)].traffic_class
+        if not to and self.overlay.audience and self.overlay.is_cut_off(self.now_ns):
+            # After an outage, the broadcasts of all robots would meet. Only stops are worth that.
+            may_broadcast = clear or in_class is _LOG or (in_class is _ELECTION and urgent)
+            if not may_broadcast and type(message) is not Presence:
+                to = self.overlay.audience
         # Name probes must be broadcast, and an unlisted robot has no inbox here.
         direct = to not in ((), self._own) and not clear
         slot: object = key or None
         if slot is None and self.budgeted:
             slot = coalescing_key(message, to)
-        if in_class is None:
-            in_class = KINDS[type(message)].traffic_class
         if direct and (in_class is _LOG or type(message) in _VOTES):
             urgent |= self._is_urgent_raft_message(message, to)
         urgent = urgent or in_class is _AGREEMENT
         delivery = _DIRECT if direct else _BROADCAST
         return self._enqueue(message, to, in_class, slot, delivery, urgent=urgent, clear=clear)
+
+    def _offer_probe(self, probe: DelayProbe, peer: str) -> bool:
+        if not probe.is_reply and self.has_backlog(_BELIEF):
+            # It would measure this robot's byte budget, and not the channel.
+            return False
+        return self.offer(probe, (peer,), f'probe {peer}' if probe.is_reply else '').taken
 
     def offer_to_station(
         self, message: object, station: str, of_class: TrafficClass, clear: bool = False
@@ -288,9 +314,13 @@ class Sender:
         """Send the latest message of each type with the next heartbeat."""
         self._with_heartbeat[type(message)] = message
 
+    def waits_for_heartbeat(self, kind: type) -> bool:
+        """Return whether the next heartbeat already has a message of a type."""
+        return kind in self._with_heartbeat
+
     def _defers_gossip(self) -> bool:
         """Return whether few robots of a large fleet are alive, so that gossip would go to all."""
-        return not self.overlay.large and len(self._config.robots) > SMALL_SWARM
+        return not self.overlay.large and len(self._config.robots) >= Scale.MEDIUM
 
     def offer_heartbeat(self, presence: Presence) -> None:
         """Queue the heartbeat and the messages deferred until then."""
@@ -302,7 +332,9 @@ class Sender:
             self.offer(presence, self._own)
             return
         overlay = self.overlay
-        self.links.repair.is_crowded = overlay.is_crowded
+        self.channel.queue.is_crowded = overlay.is_crowded
+        # Among many robots some item is always on its way, which neighbours mistake for a loss.
+        self.channel.needs_repairs = not overlay.audience or self.links.is_very_lossy
         to_all, reachability = overlay.start_heartbeat(self.now_ns)
         if to_all or self._peers.name_claim.must_broadcast:
             self._peers.name_claim.must_broadcast = False
@@ -314,6 +346,11 @@ class Sender:
             audience = near
         if near:
             self.offer(presence, near)
+        if audience and reachability is not None and reachability.isolated:
+            # The voters may hear its requests, and must not count on it.
+            voters = set(self.links.voters).difference(audience, self._own)
+            if voters:
+                self.offer(reachability, tuple(sorted(voters)))
         for message in filter(None, (reachability, *waiting.values())):
             self.offer(message, audience, in_class=TrafficClass.ELECTION)
 
@@ -356,7 +393,8 @@ class Sender:
         if of_class is _BELIEF and self.links.repairs_beliefs:
             return self.links.repair.is_allowed(self.now_ns)
         copies = len(receivers) if receivers and of_class <= _LOG else self._listener_count()
-        return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.is_allowed(self.now_ns)
+        # The acknowledgements of evidence and agreements grow quadratically.
+        return 1 < copies + 1 < Scale.LARGE and self.links.repair.is_allowed(self.now_ns)
 
     def _is_urgent_raft_message(self, message: object, to: tuple[str, ...]) -> bool:
         """Return whether to repair a direct Raft message fast; a small swarm repairs them all."""
@@ -372,7 +410,7 @@ class Sender:
         notice = self.commit_notice
         voters = self.links.voters
         if self.overlay.large and isinstance(message, AppendEntries):
-            if len(send.to) >= SMALL_SWARM and not any(robot in voters for robot in send.to):
+            if len(send.to) + 1 >= Scale.MEDIUM and not any(robot in voters for robot in send.to):
                 self._deferred.append(send)
                 return
         if self._deferred and not all(robot in voters for robot in send.to):

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade, DecisionRepeated
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.core.health.finding import Finding
@@ -43,7 +44,7 @@ from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOT_OVERHEAD_BYTES,
     OUTCOME_OVERHEAD_BYTES,
 )
-from swarm_consensus.features.agreed.runtime.pacer import UNPACED_ROBOTS_MAX, Pacer
+from swarm_consensus.features.agreed.runtime.pacer import Pacer
 from swarm_consensus.features.agreed.runtime.retention import AgesKept, InstancesUsed, Retention
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.agreed.settings import AgreedSettings
@@ -82,7 +83,7 @@ def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
             config.value_bytes_max + OUTCOME_OVERHEAD_BYTES, config.frame_bytes_max - 2_000
         ),
         piece_bytes=min(PIECE_BYTES_MAX, frame_bytes // 2),
-        budgeted=config.bytes_per_second > 0 or len(config.robots) > UNPACED_ROBOTS_MAX,
+        budgeted=config.bytes_per_second > 0 or len(config.robots) >= Scale.MEDIUM,
         lost=lost,
         roots=tuple(sorted({name.partition('/')[0] for name in names})),
     )

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from random import Random
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.radio.outbox import HEADER_BYTES
@@ -30,9 +31,8 @@ from swarm_consensus.features.agreed.runtime.linger import EPOCHS_TOGETHER, LING
 from swarm_consensus.features.agreed.runtime.pace import AirtimePace, batch_airtime_ns
 from swarm_consensus.features.agreed.runtime.send_queue import Address, SendQueue
 
-# Up to this many robots are paced only while many epochs overload the channel.
-UNPACED_ROBOTS_MAX = 5
-# Such a swarm stays paced for this long after work has last waited.
+# A small swarm is paced only if many epochs overload the channel, and until work has not waited for
+# this long.
 RELEASE_NS = 2 * SECOND
 # Statements of one step, over all links and epochs, while it is not paced: 20 epochs of 5 robots.
 UNPACED_STATEMENTS_MAX = 400
@@ -61,10 +61,11 @@ class Pacer:
         self._sender = sender
         self._tick_ns = tick_ns
         self._robots = len(agreement.robots)
-        self.is_on = self._robots > UNPACED_ROBOTS_MAX
+        self.is_on = self._robots >= Scale.MEDIUM
         self._pace = AirtimePace(
-            self._robots, agreement.robots.index(agreement.config.robot), now_ns
+            sender.channel, self._robots, agreement.robots.index(agreement.config.robot)
         )
+        self._allowance = self._pace.allowance
         self._frame_bytes = sender.links.batch_bytes - HEADER_BYTES
         self._queue = SendQueue(self._frame_bytes, self._is_needed)
         # When the round of the next broadcast begins; None if nothing waits.
@@ -84,29 +85,23 @@ class Pacer:
     @property
     def due_ns(self) -> int | None:
         """Return when the next frame may be sent; None if nothing waits."""
-        times = [self._pace.free_ns] if self._queue.next_receiver else []
+        times = [self._allowance.opens_ns] if self._queue.next_receiver else []
         if self._round_ns is not None:
             times.append(self._round_ns + self._turn_ns)
         return min(times, default=None)
 
     def adapt(self, now_ns: int) -> None:
         """Follow the measured state of the channel."""
-        is_overloaded = self._sender.links.repair.is_overloaded(now_ns)
-        if self._robots <= UNPACED_ROBOTS_MAX:
+        channel = self._sender.channel
+        if now_ns >= channel.due_ns:
+            channel.step(now_ns)
+        if self._robots < Scale.MEDIUM:
+            is_overloaded = channel.queue.is_overloaded(now_ns)
             if is_overloaded and self._agreement.running_count >= EPOCHS_TOGETHER:
                 self.is_on = True
                 self._limited_ns = now_ns
             elif self.due_ns is None and now_ns - self._limited_ns >= RELEASE_NS:
                 self.is_on = False
-        if self._pace.is_adaptation_due(now_ns):
-            meters = map(self._sender.links.meter, self._sender.overlay.ring)
-            times = [meter.round_trip_ns for meter in meters if meter.round_trip_ns is not None]
-            self._pace.adapt(
-                times,
-                now_ns,
-                is_overloaded=is_overloaded and self.is_on,
-                is_limiting=now_ns - self._limited_ns < SECOND // 4,
-            )
 
     # -- sending -----------------------------------------------------------------------------------
 
@@ -127,7 +122,7 @@ class Pacer:
         wait_ns = 0
         if not self._queue.broadcast_bytes and not any(each.is_batch_complete for each in new):
             wait_ns = max(LINGER_NS, self._pace.patience_ns(size))
-        round_ns = max(now_ns + wait_ns, self._pace.free_ns)
+        round_ns = max(now_ns + wait_ns, self._allowance.opens_ns)
         if self._round_ns is None or round_ns < self._round_ns:
             self._round_ns = round_ns
 
@@ -150,7 +145,7 @@ class Pacer:
         """Send what the allowance permits: a round of responses, and one broadcast."""
         self._plan_broadcast(now_ns)
         is_broadcast_due = self._is_broadcast_due(now_ns) and self._queue.broadcast_bytes > 0
-        if self._pace.free_ns <= now_ns and not self._waits_for_budget:
+        if self._allowance.opens_ns <= now_ns and not self._waits_for_budget:
             # Responses get the airtime of one broadcast, so that requests cannot halt the epochs.
             room_ns = (self._robots - 1) * batch_airtime_ns(self._frame_bytes, self._frame_bytes)
             while room_ns > 0 and (to := self._queue.next_receiver):
@@ -163,7 +158,7 @@ class Pacer:
             self._round_ns = None
             # The next packet must not join this one in the outbox.
             self._plan_broadcast(now_ns + 1)
-        if self._is_draining and self._pace.free_ns > now_ns:
+        if self._is_draining and self._allowance.opens_ns > now_ns:
             self._limited_ns = now_ns
 
     def _send_frame(self, to: Address, now_ns: int) -> int:
@@ -180,7 +175,7 @@ class Pacer:
             # Often a single robot has a large input. Half of the share is left for the votes.
             recent = sum(now_ns - at < LARGE_INPUT_NS for at in self._large_senders.values())
             senders = min(senders, 2 * (1 + recent))
-        self._pace.charge(frame_ns, senders, now_ns)
+        self._allowance.spend(frame_ns * senders, now_ns)
         return frame_ns
 
     def _is_needed(self, message: Message) -> bool:
@@ -225,7 +220,7 @@ class Pacer:
     @property
     def _epochs_max(self) -> int:
         if self.is_on:
-            return max(1, int(BALLOTS_MAX * self._pace.speed) // self._robots)
+            return max(1, int(BALLOTS_MAX * self._sender.channel.speed) // self._robots)
         return UNPACED_STATEMENTS_MAX // max(1, self._robots * (self._robots - 1))
 
     def admit_epoch(self, now_ns: int) -> bool:
@@ -237,6 +232,7 @@ class Pacer:
         )
         if self.is_on and not is_admitted:
             self._limited_ns = now_ns
+            self._allowance.mark_exhausted()
         return is_admitted
 
     def admit_resync(self) -> bool:

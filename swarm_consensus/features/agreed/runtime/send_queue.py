@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
+from swarm_consensus.core.base.airtime import take_packet
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.features.agreed.protocol.effects import AgreementSend
@@ -69,20 +70,22 @@ class SendQueue:
         """Remove the oldest messages that fill a packet, or one larger; return them, and bytes."""
         queue = self._queues.pop(to)
         waiting = self._bytes.pop(to)
-        messages: list[Message] = []
-        total = 0
-        while queue:
-            message, size = next(iter(queue.items()))
-            if self._is_needed(message):
-                if messages and total + size > self._frame_bytes:
-                    # The address moves to the end, so that the receivers take turns.
-                    self._queues[to] = queue
-                    self._bytes[to] = waiting
-                    break
-                messages.append(message)
-                total += size
-            del queue[message]
-            waiting -= size
+        unneeded: list[Message] = []
+
+        def needed() -> Iterator[Message]:
+            for message in queue:
+                if self._is_needed(message):
+                    yield message
+                else:
+                    unneeded.append(message)
+
+        messages = take_packet(needed(), queue.__getitem__, self._frame_bytes)
+        total = sum(map(queue.pop, messages))
+        waiting -= total + sum(map(queue.pop, unneeded))
+        if queue:
+            # The address moves to the end, so that the receivers take turns.
+            self._queues[to] = queue
+            self._bytes[to] = waiting
         return messages, total
 
 

@@ -8,6 +8,7 @@ import time
 from typing import Generic, TypeVar
 
 from swarm_consensus.core.base.requester import user_at_host
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.client.api.base_client import BaseClient
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.cli.own_node import create_own_node
@@ -15,7 +16,6 @@ from swarm_consensus.core.client.discovery import SETTLED_S, discovered_namespac
 from swarm_consensus.core.loop.values.client_errors import SwarmClientError
 from swarm_consensus.core.ros.patches.polling_future import PollingFuture
 from swarm_consensus.features.stop.client import Fleet
-from swarm_consensus.features.stop.protocol.messages import FLOODING_ROBOTS_MAX
 
 T = TypeVar('T')
 
@@ -50,7 +50,7 @@ class _Domain(Generic[T]):
         """Send the request to the robots that are new."""
         namespaces = dict.fromkeys(named or discovered_namespaces(self._node))
         new = [namespace for namespace in namespaces if namespace not in self._requests]
-        if new and len(namespaces) > FLOODING_ROBOTS_MAX:
+        if new and len(namespaces) >= Scale.LARGE:
             new = self._next_wave(new)
         for namespace in new:
             client = BaseClient(self._node, namespace=namespace, requester=self._requester)

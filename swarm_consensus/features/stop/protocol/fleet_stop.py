@@ -27,6 +27,7 @@ from swarm_consensus.features.stop.protocol.messages import (
     HoldNews,
     HoldReport,
     Motion,
+    MotionQuery,
     Order,
     Series,
     Stop,
@@ -414,8 +415,29 @@ class FleetStop:
     def poll_motion(self) -> int:
         """Poll all robots, now or when `may_poll`, and return the question number."""
         if not self.may_poll:
+            self._poll_at = self._now
             return self._survey.last_question + 1
         return self._ask(self.poll_stretch)
+
+    def take_question_for_leader(self) -> MotionQuery | None:
+        """Return the caller's next question if it is due; call it instead of polling all robots."""
+        if self._now < self._poll_at:
+            return None
+        self._poll_at = self._now + self._config.ask_ticks * self.poll_stretch
+        return self._survey.create_question(self._now)
+
+    def receive_gathered(
+        self, question: MotionQuery, delay_ticks: int, motions: Mapping[str, Motion]
+    ) -> None:
+        """Take the leader's answer to such a question."""
+        self._survey.receive_gathered(question, delay_ticks, motions, self._now)
+
+    def report_motion(self) -> Motion:
+        """Return this robot's motion for a peer, and keep the promise of AT_REST."""
+        motion = self.motion
+        if motion is Motion.AT_REST:
+            self._rest_until = self._now + self._config.grace_ticks
+        return motion
 
     def _ask(self, stretch: int) -> int:
         self._poll_at = self._now + self._config.ask_ticks * stretch
@@ -439,10 +461,7 @@ class FleetStop:
             return None
         reports = survey.take_reports()
         if must_answer:
-            motion = self.motion
-            if motion is Motion.AT_REST:
-                self._rest_until = self._now + self._config.grace_ticks
-            reports = (survey.create_report(motion, self._now), *reports)
+            reports = (survey.create_report(self.report_motion(), self._now), *reports)
         self._must_broadcast = False
         self._repeat_at = self._now + self._repeat_ticks.delay
         self._repeat_ticks.double()

@@ -12,8 +12,8 @@ from swarm_consensus.core.base.values import value
 
 # Maximum number of active stops; a robot at this limit is already stopped.
 STOPS_MAX = 256
-# Up to this many robots may all broadcast a stop and questions at the same time.
-FLOODING_ROBOTS_MAX = 10
+ROBOTS_MAX = 4096
+DELAY_MS_MAX = 60_000
 # The reason for a hold other than a stop starts with HELD and is truncated to REASON_MAX
 # characters.
 HELD = 'held'
@@ -152,6 +152,34 @@ class HoldNews:
 
     news: StopNews
     holds: Annotated[tuple[HoldReport, ...], Bounds(length_max=STOPS_MAX)]
+
+
+@value
+class MotionsWanted:
+    """
+    Asks the leader for the answers to its own questions, in place of a question to all robots.
+
+    :param stops: the sender's own active stops, which those questions must carry.
+    """
+
+    question: MotionQuery
+    stops: Annotated[tuple[Stop, ...], Bounds(length_max=STOPS_MAX)]
+
+
+@value
+class GatheredMotions:
+    """
+    The leader's response to `MotionsWanted`.
+
+    :param delay_ms: from the arrival of that request until the leader asked; may be negative.
+    :param robots_hash: identifies the sorted robots, for each of which `motions` has a byte.
+    :param motions: a `Motion`, or 0 for a robot that has not answered.
+    """
+
+    question: MotionQuery
+    delay_ms: Annotated[int, Bounds(minimum=-DELAY_MS_MAX, maximum=DELAY_MS_MAX)]
+    robots_hash: int
+    motions: Annotated[bytes, Bounds(length_max=ROBOTS_MAX)]
 
 
 @value

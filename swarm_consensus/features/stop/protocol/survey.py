@@ -9,8 +9,17 @@ true, whatever its latency.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from typing import NamedTuple
 
 from swarm_consensus.features.stop.protocol.messages import Motion, MotionQuery, MotionReport
+
+
+class _Answer(NamedTuple):
+    """A robot's motion, and the time and number of the question that it answers."""
+
+    asked_at: int
+    number: int
+    motion: Motion
 
 
 class Survey:
@@ -26,11 +35,12 @@ class Survey:
         self._incarnation = incarnation
         self._valid_ticks = valid_ticks
         self._last_question = 0
-        # Send times of this robot's unexpired questions.
+        # Send times of this robot's questions; the leader may still answer an expired one.
         self._asked_at: dict[int, int] = {}
         # Latest question from each peer, with its arrival time.
         self._questions: dict[str, tuple[MotionQuery, int]] = {}
         self._reports: dict[str, MotionReport] = {}
+        self._gathered: dict[str, _Answer] = {}
         self.holds: dict[str, str] = {}
         self._last_report = 0
         # Questions and reports waiting to be sent or relayed.
@@ -55,14 +65,29 @@ class Survey:
 
     def queue_question(self, now: int) -> int:
         """Queue a question for all robots and return its number."""
+        self._new_questions[self._robot] = self.create_question(now)
+        return self._last_question
+
+    def create_question(self, now: int) -> MotionQuery:
+        """Return this robot's next question."""
         self._asked_at = {
-            n: at for n, at in self._asked_at.items() if now - at <= self._valid_ticks
+            n: at for n, at in self._asked_at.items() if now - at <= 2 * self._valid_ticks
         }
         self._last_question += 1
         self._asked_at[self._last_question] = now
-        question = MotionQuery(self._robot, self._incarnation, self._last_question)
-        self._new_questions[self._robot] = question
-        return self._last_question
+        return MotionQuery(self._robot, self._incarnation, self._last_question)
+
+    def receive_gathered(
+        self, question: MotionQuery, delay_ticks: int, motions: Mapping[str, Motion], now: int
+    ) -> None:
+        """Take the answers to a question that the leader asked at least so long after this one."""
+        asked_at = self._asked_at.get(question.number)
+        is_own = (question.robot, question.incarnation) == (self._robot, self._incarnation)
+        if is_own and asked_at is not None:
+            asked_at = min(asked_at + delay_ticks, now)
+            for robot, motion in motions.items():
+                if robot not in self._gathered or self._gathered[robot].asked_at <= asked_at:
+                    self._gathered[robot] = _Answer(asked_at, question.number, motion)
 
     def receive(
         self,
@@ -132,7 +157,10 @@ class Survey:
         :param since: lowest question number whose answer is accepted.
         """
         number = self.last_answered_question(robot)
+        answer = self._gathered.get(robot)
         asked_at = self._asked_at.get(number)
-        if number < since or asked_at is None or now - asked_at > self._valid_ticks:
+        if asked_at is not None and (answer is None or asked_at >= answer.asked_at):
+            answer = _Answer(asked_at, number, self._reports[robot].motion)
+        if answer is None or answer.number < since or now - answer.asked_at > self._valid_ticks:
             return None
-        return self._reports[robot].motion
+        return answer.motion

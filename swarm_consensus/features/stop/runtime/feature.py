@@ -35,8 +35,10 @@ from swarm_consensus.features.stop.protocol.fleet_stop import FleetStop, HoldRea
 from swarm_consensus.features.stop.protocol.gate import GateOrder
 from swarm_consensus.features.stop.protocol.messages import (
     PERSON,
+    GatheredMotions,
     HoldNews,
     Motion,
+    MotionsWanted,
     RobotMotion,
     Stop,
     StopNews,
@@ -55,6 +57,7 @@ from swarm_consensus.features.stop.protocol.releases import (
     StopReleases,
 )
 from swarm_consensus.features.stop.runtime.broadcasts import StopBroadcasts
+from swarm_consensus.features.stop.runtime.gathering import MotionGathering
 from swarm_consensus.features.stop.runtime.records import kept_stops, stops_record
 from swarm_consensus.features.stop.runtime.routes import ASK_NS, StopRoutes
 from swarm_consensus.features.stop.settings import StopSettings
@@ -161,6 +164,7 @@ class StopFeature(Feature):
         self._routes = StopRoutes(config.robot, core.sender.overlay)
         self._ping_ns = 0
         self._broadcasts = StopBroadcasts(core, self._routes)
+        self._gathering = MotionGathering(core, self.fleet)
 
     # -- local requests and the gate ---------------------------------------------------------------
 
@@ -251,7 +255,7 @@ class StopFeature(Feature):
         self, key: int, robots: tuple[RobotMotion, ...], outputs: list[Output]
     ) -> None:
         caller = self._waiting.pop(key)
-        self.fleet.is_polling = bool(self._waiting)
+        self.fleet.is_polling = bool(self._waiting) or self._gathering.has_requests
         stops = self.fleet.stops
         own = own_stops(caller.owner, caller.made, stops)
         outputs.append(StopResponse(key, stops, robots, own))
@@ -304,15 +308,25 @@ class StopFeature(Feature):
     def receive(
         self,
         receipt: Receipt[object],
-        message: StopNews | HoldNews,
+        message: StopNews | HoldNews | MotionsWanted | GatheredMotions,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
         """Process a peer's stop message."""
         self._update_contact_if_idle(now_ns)
         known = self.fleet.stops
-        news = message.news if isinstance(message, HoldNews) else message
         members = self._members
+        if isinstance(message, GatheredMotions):
+            if receipt.sender == self._raft.leader:
+                self._gathering.on_response(message, members)
+            return
+        if isinstance(message, MotionsWanted):
+            is_valid = receipt.sender == message.question.robot and receipt.sender in members
+            if is_valid and self._raft.leader == self._config.robot:
+                self._gathering.on_request(message, now_ns)
+                self.fleet.is_polling = True
+            message = StopNews(message.stops)
+        news = message.news if isinstance(message, HoldNews) else message
         self._routes.record_paths(receipt.sender, news, receipt.direct, members, now_ns)
         self.fleet.receive(message, members)
         if receipt.broadcast and any(map(self.fleet.active.holds, news.stops)):
@@ -365,6 +379,9 @@ class StopFeature(Feature):
         if silence_ns > PING_AFTER_NS and self._sender.overlay.large and now_ns >= self._ping_ns:
             # Otherwise the whole fleet would halt during each election.
             self._ping_ns = now_ns + (PING_NS if silence_ns < LISTEN_NS else GATE_NS)
+            if self.fleet.active.is_stopped and self._routes.is_crowded:
+                # It is halted anyway, and the pings of all robots would fill the channel.
+                self._ping_ns = now_ns + LISTEN_NS
             if others := tuple(voter for voter in voters if voter != self._config.robot):
                 self._sender.offer(Ping(NUMBER_BASE), others)
 
@@ -392,7 +409,7 @@ class StopFeature(Feature):
         # A guest gets no answers, and would repeat stops that the log has released.
         if (fleet.has_urgent_news or ticked) and not self._log_members.is_guest:
             if fleet.is_polling:
-                self._pace_polls(now_ns)
+                self._step_polls(now_ns)
             news = fleet.take_news(ticked)
             if news is not None:
                 self._send_news(news, now_ns)
@@ -406,14 +423,32 @@ class StopFeature(Feature):
             self.fleet.resend_stops()
 
     def _pace_polls(self, now_ns: int) -> None:
-        self.fleet.may_poll = self._routes.may_ask_all(now_ns)
+        if gatherer := self._gatherer:
+            self.fleet.may_poll = gatherer == self._config.robot
+        else:
+            self.fleet.may_poll = self._routes.may_ask_all(now_ns)
         self.fleet.poll_stretch = self._routes.poll_stretch
+
+    @property
+    def _gatherer(self) -> str:
+        """Return the robot that asks for all callers, or '' if each asks by itself."""
+        has_many = self._routes.are_many(self.fleet.stops) or self._gathering.has_requests
+        return self._raft.leader if has_many and self._raft.has_quorum else ''
+
+    def _step_polls(self, now_ns: int) -> None:
+        self._pace_polls(now_ns)
+        gatherer = self._gatherer
+        if self._waiting and gatherer not in ('', self._config.robot):
+            self._gathering.ask_leader(gatherer)
+        if self._gathering.has_requests:
+            self._gathering.step(self._members, now_ns)
+            self.fleet.is_polling = bool(self._waiting) or self._gathering.has_requests
 
     def _send_news(self, news: StopNews, now_ns: int) -> None:
         parts: Iterable[tuple[StopNews, tuple[str, ...]]] = ((news, ()),)
         if self._sender.overlay.audience:
             if news.stops and self._routes.repeats_with_heartbeat(news.stops):
-                self._sender.gossip_with_heartbeat(StopNews(news.stops, (), ()))
+                self._sender.gossip_with_heartbeat(self._routes.repeat(news.stops, now_ns))
             parts = self._routes.split(
                 news,
                 self._raft.membership.voters,
@@ -427,6 +462,9 @@ class StopFeature(Feature):
                 self._sender.offer(message, to, urgent=True)
             else:
                 self._broadcasts.send(message, part.stops, now_ns)
+                for question in part.questions:
+                    if question.robot == self._config.robot:
+                        self._gathering.on_asked_all(part, question, now_ns)
 
     def _save_stops(self, outputs: list[Output]) -> None:
         try:
@@ -461,4 +499,5 @@ class StopFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
-        return 1 if self._waiting or self._broadcasts.has_timer else self.fleet.ticks_until_due()
+        is_busy = self.fleet.is_polling or self._broadcasts.has_timer
+        return 1 if is_busy else self.fleet.ticks_until_due()

@@ -10,7 +10,8 @@ origin is usually not relayed, and a crowded swarm repeats its stops only with t
 
 `swarm stop` makes every robot the origin of a stop and of questions. So only the first two stops
 are urgent, and the robots take turns to ask. In a crowded swarm, a first question also waits for
-its turn, and a new stop goes to the leader instead of all robots (broadcasts.py).
+its turn, and a new stop goes to the leader instead of all robots (broadcasts.py). Once many
+stops are known, the leader asks for all callers (gathering.py).
 """
 
 from __future__ import annotations
@@ -20,10 +21,9 @@ from dataclasses import replace
 import heapq
 from typing import NamedTuple
 
-from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.members.overlay import Overlay
 from swarm_consensus.features.stop.protocol.messages import (
-    FLOODING_ROBOTS_MAX,
     MotionQuery,
     MotionReport,
     Stop,
@@ -39,6 +39,10 @@ RELAY_FIRST = 3
 RELAY_EVERY = 5
 # Further stops are passed on with the heartbeats, since the fleet is already halted.
 URGENT_STOPS_MAX = 2
+# A heartbeat carries so many stops. It carries all for ALL_STOPS_FOR_NS, after a random pause.
+REPEATED_STOPS_MAX = 16
+ALL_STOPS_FOR_NS = SECOND
+ALL_STOPS_NS_MAX = 10 * SECOND
 # The interval of a caller's questions. Each costs three packets a robot, so a crowded swarm waits
 # that long for every ROBOTS_PER_ASK robots.
 ASK_NS = 200 * MILLISECOND
@@ -56,6 +60,7 @@ class _Route(NamedTuple):
     A robot's latest question, the peer that delivered it, and whether it is flooded.
 
     :param in_series: counts the flooded questions since that robot's last pause.
+    :param stops: those that came with the question.
     """
 
     question: MotionQuery
@@ -63,6 +68,7 @@ class _Route(NamedTuple):
     for_all: bool
     heard_ns: int
     in_series: int
+    stops: tuple[Stop, ...]
 
 
 class StopRoutes:
@@ -84,12 +90,13 @@ class StopRoutes:
         self._announced: tuple[Stop, ...] = ()
         # Whether the neighbours were sent a stop since the last release.
         self._has_relayed = False
+        # When the heartbeats next carry all of many stops.
+        self._all_stops_ns = 0
 
     @property
     def limits_floods(self) -> bool:
         """Whether the swarm is too large for every robot to broadcast."""
-        overlay = self._overlay
-        return bool(overlay.audience) and overlay.channel_robots > FLOODING_ROBOTS_MAX
+        return self._overlay.gathers
 
     @property
     def is_crowded(self) -> bool:
@@ -119,7 +126,9 @@ class StopRoutes:
                 in_series = 1
                 if known is not None and known.for_all and now_ns - known.heard_ns < self._pause_ns:
                     in_series += known.in_series
-                self._routes[question.robot] = _Route(question, sender, for_all, now_ns, in_series)
+                self._routes[question.robot] = _Route(
+                    question, sender, for_all, now_ns, in_series, news.stops
+                )
 
     def on_caller(self, now_ns: int) -> None:
         """Record that a local caller begins to wait for the reports of all robots."""
@@ -153,9 +162,20 @@ class StopRoutes:
 
     def repeats_with_heartbeat(self, stops: Collection[Stop]) -> bool:
         """Return whether `split` leaves the repeats of these stops to the caller."""
-        return self._overlay.is_crowded or self._are_many(stops)
+        return self._overlay.is_crowded or self.are_many(stops)
 
-    def _are_many(self, stops: Collection[Stop]) -> bool:
+    def repeat(self, stops: tuple[Stop, ...], now_ns: int) -> StopNews:
+        """Return the repeat for the next heartbeat. A few stops are enough to halt a robot."""
+        if len(stops) <= REPEATED_STOPS_MAX:
+            return StopNews(stops)
+        if now_ns >= self._all_stops_ns + ALL_STOPS_FOR_NS:
+            self._all_stops_ns = now_ns + turn_delay_ns(f'{self._robot}@{now_ns}', ALL_STOPS_NS_MAX)
+        if now_ns >= self._all_stops_ns:
+            return StopNews(stops)
+        own = [stop for stop in stops if stop.robot == self._robot]
+        return StopNews(tuple(dict.fromkeys((*own, *stops)))[:REPEATED_STOPS_MAX])
+
+    def are_many(self, stops: Collection[Stop]) -> bool:
         """Return whether so many stops are active that a further one is not urgent."""
         return self.limits_floods and len(stops) > URGENT_STOPS_MAX
 
@@ -177,12 +197,21 @@ class StopRoutes:
             self.asks_in_turn = self.is_crowded or self._is_asking(now_ns)
             self._asked_all_ns = now_ns
         yield from self._own_news(news, voters, asking=asking, leader=leader)
-        yield from self._relayed_news(news, neighbours)
+        yield from self._relayed_news(news, neighbours, leader)
         for hop, reports in self._by_next_hop(news).items():
             # Two learners have no direct link unless they are neighbours.
             linked = hop in neighbours or hop in voters or self._robot in voters
             receiver = hop if linked or not leader else leader
-            yield StopNews(news.stops, (), tuple(reports)), (receiver,)
+            stops = self._stops_for(hop, news.stops) if receiver == hop else news.stops
+            yield (StopNews(stops, (), tuple(reports)), (receiver,))
+
+    def _stops_for(self, hop: str, stops: tuple[Stop, ...]) -> tuple[Stop, ...]:
+        """Return the stops for some reports, without those that came with their question."""
+        route = self._routes.get(hop)
+        if route is None or route.hop != hop or not self.are_many(stops):
+            return stops
+        known = set(route.stops)
+        return tuple(stop for stop in stops if stop not in known)
 
     def _own_news(
         self, news: StopNews, voters: Collection[str], *, asking: bool, leader: str
@@ -194,7 +223,7 @@ class StopRoutes:
         flood = False
         if questions:
             flood = asking or (bool(leader) and questions[0].number % FLOOD_EVERY == 0)
-        if flood or (is_new and not self.is_crowded and not self._are_many(news.stops)):
+        if flood or (is_new and not self.is_crowded and not self.are_many(news.stops)):
             self._announced = stops
             yield StopNews(news.stops, questions, ()), ()
             return
@@ -204,9 +233,12 @@ class StopRoutes:
         if questions and (others := tuple(each for each in voters if each != self._robot)):
             yield StopNews(news.stops, questions, ()), others
 
-    def _relayed_news(self, news: StopNews, neighbours: tuple[str, ...]) -> Iterator[_Addressed]:
+    def _relayed_news(
+        self, news: StopNews, neighbours: tuple[str, ...], leader: str
+    ) -> Iterator[_Addressed]:
         """Pass the known stops and the flooded questions on to the neighbours."""
-        questions = tuple(each for each in news.questions if self._must_relay(each))
+        gatherer = leader if self.are_many(news.stops) else ''
+        questions = tuple(each for each in news.questions if self._must_relay(each, gatherer))
         if self.repeats_with_heartbeat(news.stops):
             stops_are_due = not self._has_relayed
         else:
@@ -217,12 +249,14 @@ class StopRoutes:
             reports = tuple(each for each in news.reports if each.robot == self._robot)
             yield StopNews(news.stops, questions, reports if questions else ()), neighbours
 
-    def _must_relay(self, question: MotionQuery) -> bool:
+    def _must_relay(self, question: MotionQuery, gatherer: str) -> bool:
         route = self._routes.get(question.robot)
         if route is None or not route.for_all:
             return False
         is_first_hand = route.hop == question.robot
         is_due = route.in_series % RELAY_EVERY == RELAY_FIRST or question.number % FLOOD_EVERY == 0
+        # The log needs the leader's links to all robots anyway.
+        is_due = is_due and question.robot != gatherer
         return is_due or self._relays_all or not is_first_hand
 
     @property

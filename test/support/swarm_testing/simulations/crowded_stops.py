@@ -12,15 +12,15 @@ from enum import Enum, auto
 from functools import partial
 from random import Random
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.members.overlay import CROWDED_ROBOTS_MIN
 from swarm_consensus.core.members.ring import ring_neighbours
 from swarm_consensus.core.radio.wire.frame import direct_receiver
 from swarm_consensus.features.stop.messages import ReleaseRequest, StopNotification, StopRequest
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-ROBOTS = CROWDED_ROBOTS_MIN + 2
+ROBOTS = Scale.CROWDED + 2
 STOP_S_MAX = 0.25
 BROADCASTING_ROBOTS_MAX = 8
 ROUNDS = 6

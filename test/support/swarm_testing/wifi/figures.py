@@ -21,6 +21,11 @@ class Figures:
     :param quorum_losses: how often any robot lost its quorum.
     :param suspected: how often any robot reported another as suspected; `dead` likewise.
     :param not_alive: how often a robot's list of live robots lost a member.
+    :param complete_s: of `recovery`, the last whole second at whose end a list of live robots was
+        incomplete, plus one; infinite if that was the last. None without `recovery`.
+    :param calm_s: likewise for the seconds in which a robot was suspected or called dead.
+    :param late_deaths: how often a robot was called dead in `recovery`.
+    :param final_packets_per_s: the rate in its last two seconds.
     :param findings: by code, the number of robots that had the finding.
     :param decisions_ms: for each timed decision, the time until the last robot knew it.
     """
@@ -42,6 +47,10 @@ class Figures:
     suspected: int
     dead: int
     not_alive: int
+    complete_s: float | None
+    calm_s: float | None
+    late_deaths: int
+    final_packets_per_s: int | None
     findings: dict[str, int]
     decisions_ms: list[float]
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from functools import partial
 import math
 from random import Random
+from typing import Any
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
@@ -18,7 +19,7 @@ from swarm_testing.wifi.channels import OpenChannel, fast_channel
 from swarm_testing.wifi.dds_world import DdsWorld
 from swarm_testing.wifi.figures import Figures, nearest_rank
 from swarm_testing.wifi.witness import SCENE_NS, STOP, Witness, scene_label, scene_question
-from swarm_testing.wifi.workload import LABELS, SWARM, TIMED, Workload
+from swarm_testing.wifi.workload import LABELS, MANY_LABELS, SWARM, TIMED, Workload
 
 # The swarm has formed once it has been complete for this long.
 FORMED_S = 3
@@ -37,6 +38,14 @@ def measure(workload: Workload, open_channel: OpenChannel = fast_channel) -> Fig
     :raises RuntimeError: the swarm did not form.
     """
     return Run(workload, open_channel).measure()
+
+
+def _settled_s(is_bad: list[bool]) -> float | None:
+    """Return the end of the first second after the last bad one."""
+    if not is_bad:
+        return None
+    last = max((second for second, bad in enumerate(is_bad, 1) if bad), default=0)
+    return math.inf if is_bad[-1] else last + 1
 
 
 class Run:
@@ -79,7 +88,9 @@ class Run:
         unanswered = sum(waits.count(math.inf) for waits in waits_ms)
         scenes_ms = self._scene_waits_ms(began_ns, ended_ns)
         stops_ms = witness.waits_ms(STOP, ended_ns, list(filter(world.up, world.robots)))
+        recovery = self._disturb()
         return Figures(
+            **recovery,
             p50_ms=nearest_rank(decisions_ms, 50),
             p95_ms=nearest_rank(decisions_ms, 95),
             unanswered_percent=round(100 * unanswered / max(1, len(waits_ms)) / workload.robots, 2),
@@ -102,6 +113,32 @@ class Run:
             findings={code: len(robots) for code, robots in witness.findings.items()},
             decisions_ms=decisions_ms,
         )
+
+    def _disturb(self) -> dict[str, Any]:
+        """Let the radio fail, and return the figures of the recovery."""
+        workload, world, witness = self._workload, self.world, self.witness
+        if workload.outage:
+            robots = self._random.sample(world.robots, workload.robots)
+            halves = [robots[::2], robots[1::2]]
+            world.network.split(halves if workload.split else [[robot] for robot in robots])
+            self._spend(workload.outage)
+            world.network.mend()
+        deaths = witness.news['DIED']
+        incomplete, troubled, packets = [], [], [world.packets.total()]
+        for _ in range(workload.recovery):
+            before = witness.news['SUSPECTED'] + witness.news['DIED']
+            self._spend(1)
+            incomplete.append(
+                any(len(x.alive) < workload.robots for x in witness.statuses.values())
+            )
+            troubled.append(witness.news['SUSPECTED'] + witness.news['DIED'] > before)
+            packets.append(world.packets.total())
+        return {
+            'complete_s': _settled_s(incomplete),
+            'calm_s': _settled_s(troubled),
+            'late_deaths': witness.news['DIED'] - deaths,
+            'final_packets_per_s': (packets[-1] - packets[-3]) // 2 if len(packets) > 2 else None,
+        }
 
     def _request_stop(self) -> None:
         workload, world = self._workload, self.world
@@ -166,7 +203,12 @@ class Run:
     def _capture(self, robot: str, subject: str) -> None:
         """Give a robot the next belief of one camera, which obeys `flow`."""
         random = self._random
-        if self._workload.changing:
+        if self._workload.dissenters:
+            scores = [random.gauss(0, 1) for _ in range(MANY_LABELS)]
+            is_dissenter = robot in self.world.robots[: self._workload.dissenters]
+            scores[is_dissenter] = math.log(MANY_LABELS) + 5
+            self.world.put(robot, BeliefSeen(subject, 0, tuple(scores), 0))
+        elif self._workload.changing:
             self._believe(robot, subject, random.randrange(len(LABELS)), random.uniform(0.5, 0.99))
         else:
             label = scene_label(self.world.now_ns)
@@ -193,7 +235,7 @@ class Run:
 
     def _scene_waits_ms(self, began_ns: int, ended_ns: int) -> list[float]:
         """Return each robot's time to follow each change of a scene during the measurement."""
-        if self._workload.changing:
+        if self._workload.changing or self._workload.dissenters:
             return []
         return [
             wait_ms

@@ -13,6 +13,7 @@ from swarm_consensus.simulation.robot_settings import settings_of
 
 SWARM = 'air'
 LABELS = ('stop', 'yield', 'go')
+MANY_LABELS = 1000
 # The policy of the timed decisions.
 TIMED = 'sign'
 
@@ -29,6 +30,8 @@ class Workload:
     :param scenes: number of live subjects.
     :param hz: beliefs per second of each camera, unless `flow` limits it; 0 for no cameras.
     :param changing: whether each belief has a random label and probability.
+    :param dissenters: if not 0, the scenes never change, and have `MANY_LABELS` with noisy
+        scores. So many robots see another label than the rest.
     :param decisions: timed decisions per second.
     :param seconds: length of the measurement.
     :param warm: seconds on Wi-Fi before it; the cameras and the video start halfway.
@@ -37,6 +40,9 @@ class Workload:
     :param stop_origins: so many of the last robots request that stop at once.
     :param stop_timeout: seconds for which they wait for the motions of all robots.
     :param stop_without_leader: whether the leader crashes at the moment of the stop.
+    :param outage: seconds for which the radio fails at the end.
+    :param split: whether that only cuts the swarm in two.
+    :param recovery: seconds for which the swarm is watched after all that.
     :param video: Mbit/s of an unmarked stream from the wired network to a distant laptop.
     :param keys: whether the robots have keys.
     :param marks: DSCP of each traffic class, or one for all; empty uses the robots' default.
@@ -49,6 +55,7 @@ class Workload:
     scenes: int = 1
     hz: float = 10
     changing: bool = False
+    dissenters: int = 0
     decisions: float = 2
     seconds: float = 10
     warm: float = 2
@@ -57,6 +64,9 @@ class Workload:
     stop_origins: int = 1
     stop_timeout: float = 0
     stop_without_leader: bool = False
+    outage: float = 0
+    split: bool = False
+    recovery: int = 0
     video: float = 0
     keys: bool = False
     marks: tuple[int, ...] = ()
@@ -74,6 +84,9 @@ class Workload:
         common = {'labels': LABELS, 'correlation': 0, 'confidence': 0.8, 'expires_after': 0}
         common['evidence_age_max'] = 2
         scene = common | {'level': self.scene_level or self.level}
+        if self.dissenters:
+            labels = [f'label_{number}' for number in range(MANY_LABELS)]
+            scene = {'labels': labels, 'level': scene['level']}
         subjects = {TIMED: common | {'level': self.level, 'revise': 'never'}}
         swarm = {
             'swarm': SWARM,

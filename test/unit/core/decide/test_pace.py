@@ -6,13 +6,19 @@ import pytest
 from swarm_testing.finding_codes import produces
 from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
-from swarm_testing.wifi.run import measure
+from swarm_testing.watched_door import Site
+from swarm_testing.wifi.run import Run, measure
 from swarm_testing.wifi.workload import Workload
 
+from swarm_consensus.core.base.airtime import PAYLOAD_BYTES
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decide.exchange import pace
+from swarm_consensus.core.decide.exchange.evidence_items import ItemSigner
+from swarm_consensus.core.decide.protocol.messages import Items
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.loop.values.events import FlowNotification
+from swarm_consensus.core.radio.runtime.channel import SHARES, ChannelUse
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import SIGNATURE_BYTES
 from swarm_consensus.simulation.access_point import AccessPoint
 from swarm_consensus.simulation.network import Faults
 
@@ -86,8 +92,41 @@ def test_random_loss_and_a_path_that_is_always_slow_are_no_queue():
     assert packets_per_s(swarm, 1) > 1000
 
 
+@pytest.mark.slow
+def test_noisy_subject_slows_only_itself_and_is_named():
+    run = Run(Workload(robots=5, dissenters=2, hz=30, decisions=3, seconds=3, keys=True))
+    figures = run.measure()
+    assert figures.airtime_percent < 25 and figures.p95_ms < 25
+    assert not any(run.witness.rates_max_hz.values())
+    findings = [each for status in run.witness.statuses.values() for each in status.findings]
+    assert {each.about for each in findings if each.code == 'evidence-paced'} == {'scene_0'}
+
+
+@pytest.mark.parametrize('subject', ['door', 'door/' + 'ä' * 200])
+@pytest.mark.parametrize('is_final', [False, True])
+def test_belief_among_many_labels_fits_into_a_packet(subject, is_final, monkeypatch):
+    sizes = []
+    sign = ItemSigner.sign
+
+    def measured(self, item):
+        sizes.append(len(MESSAGES.encode(Items((item,)))) + SIGNATURE_BYTES)
+        return sign(self, item)
+
+    monkeypatch.setattr(ItemSigner, 'sign', measured)
+    labels = ', '.join(f'label_{number}' for number in range(1000))
+    site = Site('revise: never' if is_final else 'level: committed', robots=5, labels=labels)
+    random = Random(1)
+    for _ in range(3):
+        for place, robot in enumerate(site.robots):
+            scores = [random.gauss(0, 1) for _ in range(1000)]
+            scores[999 - (place < 2)] = 12.0
+            site.believe(robot, tuple(scores), subject)
+        site.run(0.3)
+    assert PAYLOAD_BYTES // 2 < max(sizes) <= PAYLOAD_BYTES
+
+
 def test_belief_that_waited_arrives_with_its_true_age(monkeypatch):
-    monkeypatch.setattr(pace, 'OWN_SHARE', 0.001)
+    monkeypatch.setitem(SHARES, ChannelUse.BELIEFS, 0.0005)
     swarm = VirtualSwarm(3, policies=[policy(3, level=Level.FUSED, quorum=1)])
     swarm.elect()
     swarm.believe('r1', 0.9, 0.05, 0.05)

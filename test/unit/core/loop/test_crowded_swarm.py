@@ -10,14 +10,14 @@ from swarm_testing.wifi.run import Run, measure
 from swarm_testing.wifi.witness import STOP
 from swarm_testing.wifi.workload import Workload
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.coordinator import PARTIAL_TABLE
-from swarm_consensus.core.decide.exchange import pace
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.members.leader.reach import CROWDED_PINGS, NUMBER_BASE
-from swarm_consensus.core.members.overlay import CROWDED_ROBOTS_MIN
 from swarm_consensus.core.members.protocol.messages import PingRequest
 from swarm_consensus.core.radio.links import Links
+from swarm_consensus.core.radio.runtime.channel import SHARES, ChannelUse
 from swarm_consensus.core.radio.runtime.sender import Sender
 from swarm_consensus.core.radio.wire.frame import TrafficClass
 from swarm_consensus.features.stop.messages import StopRequest
@@ -25,7 +25,7 @@ from swarm_consensus.simulation.access_point import ACCESS_POINT
 
 pytestmark = pytest.mark.slow
 
-ROBOTS = CROWDED_ROBOTS_MIN + 2
+ROBOTS = Scale.CROWDED + 2
 
 
 def formed():
@@ -83,7 +83,7 @@ def test_learners_get_the_table_of_an_unclear_subject_in_single_packets(acknowle
 
 
 def test_learner_says_that_its_table_may_be_incomplete(monkeypatch):
-    monkeypatch.setattr(pace, 'TABLES_SHARE', 0.001)
+    monkeypatch.setitem(SHARES, ChannelUse.TABLES, 0.0005)
     answers = unclear_answers(formed(), 'animal')
     assert any(len(answer.voters) < ROBOTS for answer in answers)
     for answer in answers:

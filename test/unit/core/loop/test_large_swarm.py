@@ -186,7 +186,8 @@ def test_robots_that_are_all_asked_to_stop_take_turns_and_learn_all_stops():
 def test_release_of_the_first_stops_makes_the_later_ones_urgent():
     swarm = settled()
     stop_at_every_robot(swarm)
-    known = swarm.latest(swarm.leader, StopNotification).stops
+    # The leader knows all stops already, since each caller has asked it.
+    known = min((swarm.latest(robot, StopNotification).stops for robot in swarm.robots), key=len)
     assert len(known) < ROBOTS
     swarm.world.put(swarm.leader, ReleaseRequest(2, known, '', SECOND))
     swarm.run(0.1)

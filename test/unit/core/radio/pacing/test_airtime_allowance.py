@@ -5,27 +5,20 @@ from random import Random
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.base.airtime import PAYLOAD_BYTES, airtime_ns, packed_airtime_ns
-from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.radio.pacing.airtime_allowance import (
-    SCALE_MAX,
-    SCALE_MIN,
-    AirtimeAllowance,
+from swarm_consensus.core.base.airtime import (
+    PAYLOAD_BYTES,
+    airtime_ns,
+    packed_airtime_ns,
+    take_packet,
 )
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.radio.pacing.airtime_allowance import AirtimeAllowance
 
-BURST_NS = AirtimeAllowance(0).burst_ns
+BURST_NS = AirtimeAllowance(1.0, 0).burst_ns
 
 
 def allowance(share):
-    limited = AirtimeAllowance(0)
-    limited.set_share(share, 0)
-    return limited
-
-
-def test_there_is_no_limit_without_a_share():
-    unlimited = AirtimeAllowance(0)
-    unlimited.spend(1000 * SECOND, 0)
-    assert unlimited.is_open(0)
+    return AirtimeAllowance(share, 0)
 
 
 @seeds(5)
@@ -50,18 +43,17 @@ def test_long_silence_saves_only_one_burst():
 def test_new_rate_applies_to_an_open_debt():
     limited = allowance(0.1)
     limited.spend((BURST_NS + SECOND) // 10, 0)
-    limited.rescale(2.0, 0)
+    limited.set_rate(0.2, 0)
     assert limited.opens_ns == SECOND // 2
-    limited.set_share(0.025, 0)
+    limited.set_rate(0.05, 0)
     assert limited.opens_ns == 2 * SECOND
 
 
-@pytest.mark.parametrize(('factor', 'limit'), [(0.5, SCALE_MIN), (2.0, SCALE_MAX)])
-def test_scale_is_bounded(factor, limit):
-    limited = allowance(0.1)
-    for _ in range(100):
-        limited.rescale(factor, 0)
-    assert limited.scale == limit
+@pytest.mark.parametrize(
+    ('sizes', 'taken'), [([], []), ([4, 6, 1], [4, 6]), ([4, 7, 1], [4]), ([11, 1], [11])]
+)
+def test_packet_has_the_first_items_that_fit_or_one_larger(sizes, taken):
+    assert take_packet(sizes, int, 10) == taken
 
 
 def test_many_beliefs_in_a_packet_cost_far_less_than_a_packet_each():

@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from swarm_consensus.core.base.units import MILLISECOND as MS
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.radio.pacing.queue import QueueEstimate
 from swarm_consensus.core.radio.pacing.repair import RepairGate
 from swarm_consensus.core.radio.pieces import IncomingLane, OutgoingLane
 from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 
 def enabled(tick_ns=20 * MS):
-    gate = RepairGate(tick_ns, enabled=True)
-    return gate
+    queue = QueueEstimate(tick_ns, detects_overload=True)
+    return RepairGate(queue, enabled=True), queue
 
 
 def test_a_long_tail_is_no_congestion_but_a_standing_queue_is():
-    gate = enabled()
+    gate, _ = enabled()
     for step in range(100):
         gate.on_round_trip('r2', 250 * MS if step % 2 else 5 * MS, step * 100 * MS)
         assert gate.is_allowed(step * 100 * MS)
@@ -28,46 +29,47 @@ def test_a_long_tail_is_no_congestion_but_a_standing_queue_is():
 
 
 def test_one_slow_peer_is_no_congestion_but_two_overload_the_channel():
-    gate = enabled()
+    gate, queue = enabled()
     for ms in range(0, 6000, 20):
         if ms % 500 == 0:
             gate.on_round_trip('r2', 2 * MS if ms < 3000 else 300 * MS, ms * MS)
         gate.on_round_trip('r3', 300 * MS, ms * MS)
         assert gate.is_allowed(ms * MS) or ms >= 3000
-    assert gate.is_overloaded(6 * SECOND) and not gate.is_overloaded(9 * SECOND)
+    assert queue.is_overloaded(6 * SECOND) and not queue.is_overloaded(9 * SECOND)
 
 
 def test_one_long_queue_overloads_only_a_crowded_swarm():
     for is_crowded in (False, True):
-        gate = enabled()
-        gate.is_crowded = is_crowded
+        gate, queue = enabled()
+        queue.is_crowded = is_crowded
         gate.on_round_trip('r2', 5 * MS, 0)
         gate.on_round_trip('r3', 400 * MS, SECOND // 2)
-        assert not gate.is_overloaded(SECOND // 2)
+        assert not queue.is_overloaded(SECOND // 2)
         gate.on_round_trip('r3', 400 * MS, 2 * SECOND)
-        assert gate.is_overloaded(2 * SECOND) == is_crowded
+        assert queue.is_overloaded(2 * SECOND) == is_crowded
         gate.on_round_trip('r2', 30 * MS, 3 * SECOND)
-        assert not gate.is_overloaded(3 * SECOND)
+        assert not queue.is_overloaded(3 * SECOND)
 
 
 def test_a_path_that_is_always_slow_is_not_overloaded():
-    gate = enabled()
+    gate, queue = enabled()
     for ms in range(0, 3000, 100):
         gate.on_round_trip('r2', 300 * MS, ms * MS)
-    assert not gate.is_allowed(3 * SECOND) and not gate.is_overloaded(3 * SECOND)
+    assert not gate.is_allowed(3 * SECOND) and not queue.is_overloaded(3 * SECOND)
 
 
 def test_the_queue_that_overloads_a_channel_grows_with_the_tick():
-    gate = enabled(tick_ns=200 * MS)
+    gate, queue = enabled(tick_ns=200 * MS)
     gate.on_round_trip('r2', 50 * MS, 0)
     for second, round_trip_ms, overloaded in ((2, 400, False), (4, 900, True), (6, 200, False)):
         for ms in range(0, 1000, 100):
             gate.on_round_trip('r2', round_trip_ms * MS, second * SECOND + ms * MS)
-        assert gate.is_overloaded((second + 1) * SECOND) == overloaded
+        assert queue.is_overloaded((second + 1) * SECOND) == overloaded
 
 
 def test_repeated_excess_traffic_suspends_repair_for_longer_each_time():
-    gate, on = enabled(), []
+    gate, _ = enabled()
+    on = []
     for second in range(105):
         if gate.is_allowed(second * SECOND):
             on.append(second)

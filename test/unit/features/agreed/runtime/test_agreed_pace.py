@@ -1,10 +1,10 @@
-"""Tests of the parts of the paced send path: allowance, queue and admission."""
+"""Tests of the parts of the paced send path: queue and admission."""
 
 from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.features.agreed.protocol.effects import AgreementSend
 from swarm_consensus.features.agreed.protocol.messages import (
@@ -14,37 +14,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
 )
 from swarm_consensus.features.agreed.runtime.admission import EpochAdmission
-from swarm_consensus.features.agreed.runtime.pace import ADAPT_NS, SPEED_MIN, AirtimePace
 from swarm_consensus.features.agreed.runtime.send_queue import QUEUE_BYTES_MAX, SendQueue
-
-
-def speed_after(round_trips_ms: list[int], *, is_limiting: bool = True) -> float:
-    """Return the speed of a robot that keeps sending and measures these times in turn."""
-    pace = AirtimePace(10, 0, 0)
-    for period, round_trip_ms in enumerate(round_trips_ms, 1):
-        now_ns = period * ADAPT_NS
-        pace.charge(MILLISECOND, 10, now_ns)
-        pace.adapt(
-            [round_trip_ms * MILLISECOND], now_ns, is_overloaded=False, is_limiting=is_limiting
-        )
-    return pace.speed
-
-
-def test_pace_slows_down_for_a_queue_and_recovers() -> None:
-    assert speed_after([4, *[300] * 10]) == SPEED_MIN
-    assert speed_after([4, *[300] * 10, *[20] * 10]) == 1
-
-
-def test_path_that_is_always_slow_is_no_queue() -> None:
-    assert speed_after([300] * 10) == 1
-
-
-def test_pace_speeds_up_only_if_the_channel_stays_fast_under_load() -> None:
-    assert speed_after([1] * 10) > 10
-    assert speed_after([1] * 10, is_limiting=False) == 1
-    # Marked link reports take this long on Wi-Fi, however full the queue of this level is.
-    assert speed_after([3] * 10) == 1
-    assert speed_after([*[1] * 10, *[5] * 10]) == 1
 
 
 def test_large_statement_is_split_into_packets_without_losing_anything() -> None:
