@@ -43,23 +43,32 @@ class Case:
 # The costly cases come first, so that all cores are busy until the end.
 CASES = {
     'hundred': Case(
-        '100 robots, committed, 10 Hz, 1 decision/s',
-        '--robots 100 --decisions 1 --seconds 34',
-        goal_ms=250,
+        '100 robots with keys, committed, 10 Hz, 1 decision/s',
+        '--robots 100 --decisions 1 --seconds 20 --keys',
+        goal_ms=150,
     ),
     'overload_hundred': Case(
         '100 robots, 10 changing committed subjects at 10 Hz',
         '--robots 100 --scenes 10 --changing --decisions 1 --seconds 4 --drain 2',
     ),
     'all_stop': Case(
-        '100 robots, 10 changing committed subjects, all asked to stop at once',
-        '--robots 100 --scenes 10 --changing --decisions 1 --seconds 1 --drain 6 '
-        '--stop-origins 100 --stop-timeout 5',
+        '100 robots with keys, 10 changing committed subjects, all asked to stop at once',
+        '--robots 100 --scenes 10 --changing --decisions 1 --seconds 1 --drain 1 '
+        '--stop-origins 100 --stop-timeout 5 --recovery 9 --keys',
+    ),
+    'outage': Case(
+        '100 robots with keys and cameras, after an outage of 10 s',
+        '--robots 100 --decisions 0 --seconds 1 --outage 10 --recovery 6 --keys',
+    ),
+    'idle': Case(
+        '100 idle robots with keys',
+        '--robots 100 --hz 0 --decisions 0 --warm 4 --seconds 4 --keys',
+        airtime_goal_percent=15,
     ),
     'fifty': Case(
         '50 robots with keys, committed, 10 Hz, 4 decisions/s',
         '--robots 50 --decisions 4 --seconds 8.5 --keys',
-        goal_ms=100,
+        goal_ms=80,
     ),
     'overload_committed': Case(
         '50 robots, 10 changing committed subjects at 10 Hz',
@@ -74,6 +83,12 @@ CASES = {
         '--robots 20 --scene-level fused --hz 30 --decisions 4 --seconds 8.5',
         goal_ms=100,
         airtime_goal_percent=30,
+    ),
+    'dissent': Case(
+        '5 robots with keys beside a subject on which they are split among 1,000 labels',
+        '--robots 5 --dissenters 2 --hz 30 --decisions 3 --seconds 8 --keys',
+        goal_ms=100,
+        airtime_goal_percent=25,
     ),
     'video': Case(
         '5 robots beside a video stream',
@@ -130,9 +145,16 @@ def case_rows(case: Case, radio: str, runs: list[dict[str, Any]]) -> list[dict[s
         ('airtime', mean(figure('airtime_percent')), '%', case.airtime_goal_percent),
         ('packets', mean(figure('packets_per_s')), '1/s', None),
         ('stop at all robots, worst seed', max(figure('stop_ms')), 'ms', STOP_GOAL_MS),
-        ('quorum losses', sum(figure('quorum_losses')), 'times', 0),
-        ('called dead or not alive', sum(figure('dead') + figure('not_alive')), 'times', 0),
     ]
+    if '--outage' in case.options:
+        figures.append(('all lists complete, worst seed', max(figure('complete_s')), 's', 5))
+        figures.append(('called dead', sum(figure('dead')), 'times', 0))
+    else:
+        absences = sum(figure('dead') + figure('not_alive'))
+        figures.append(('quorum losses', sum(figure('quorum_losses')), 'times', 0))
+        figures.append(('called dead or not alive', absences, 'times', 0))
+    if '--recovery' in case.options:
+        figures.append(('no more suspicions, worst seed', max(figure('calm_s')), 's', 10))
     if scenes_ms := [time_ms for time_ms in figure('scene_p95_ms') if time_ms is not None]:
         figures.append(('p95 to follow the scene, worst seed', max(scenes_ms), 'ms', None))
     return [
