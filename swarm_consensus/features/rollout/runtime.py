@@ -210,7 +210,8 @@ class RolloutFeature(Feature):
 
     def _find_unavailable(self, now_ns: int, *, is_current: bool) -> None:
         """Note the blobs that no live robot has. A robot without a quorum cannot know that."""
-        before, self._denied = self._denied, {}
+        before = self._denied
+        self._denied = {}
         for blob in self._missing if is_current else ():
             if chunk := self._courier.denied_chunk(blob, now_ns):
                 is_same = blob in before and before[blob][0] == chunk

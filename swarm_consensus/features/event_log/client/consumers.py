@@ -236,7 +236,8 @@ class Consumer(AsyncIterator[LogRecord]):
     ) -> None:
         for job in self._jobs:
             job.cancel()
-        interruption, self._interruption = self._interruption, None
+        interruption = self._interruption
+        self._interruption = None
         assert interruption is not None
         cancelled = interruption.end(error)
         if kind is not GeneratorExit:

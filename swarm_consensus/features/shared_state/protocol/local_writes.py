@@ -189,7 +189,8 @@ class LocalWrites(ABC):
 
         Only an increment does this, because any write undoes a concurrent removal of the counter.
         """
-        robot, state = self.config.robot, self.state
+        robot = self.config.robot
+        state = self.state
         names = [w[3] for w in state.slot(key, SharedKind.COUNTER) if robot_of(w[3]) == robot]
         if not names or (oldest := min(map(level_of, names))) >= self.level:
             return
@@ -209,7 +210,8 @@ class LocalWrites(ABC):
     def _recount_requests(self) -> None:
         """Find the requests of earlier names, and evict those that exceed their robot's share."""
         self._must_recount = False
-        config, state = self.config, self.state
+        config = self.config
+        state = self.state
         self._counted.clear()
         listed = set(config.others)
         departed: list[Write] = []

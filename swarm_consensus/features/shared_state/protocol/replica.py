@@ -181,7 +181,8 @@ class Replica(LocalWrites):
             self._metadata_changed = True
 
     def _join(self, delta: Delta, now_ms: int) -> None:
-        config, state = self.config, self.state
+        config = self.config
+        state = self.state
         latest = longest = 0
         for write in delta.writes:
             latest = max(latest, write[5])

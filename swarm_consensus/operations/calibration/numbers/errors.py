@@ -147,7 +147,8 @@ def _correlation(errors: NumberErrors) -> float | None:
     for one, other in combinations(errors.errors, 2):
         both = np.isfinite(one + other).all(axis=1)
         if both.any():
-            one, other = one[both], other[both]
+            one = one[both]
+            other = other[both]
             sizes = np.sqrt((one**2).mean(axis=0) * (other**2).mean(axis=0))
             shares.append((one * other).mean(axis=0) / np.maximum(sizes, np.finfo(float).tiny))
     if not shares:

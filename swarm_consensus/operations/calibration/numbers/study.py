@@ -207,7 +207,9 @@ def _rounded_up(number: float) -> float:
 
 def number_report(study: NumberStudy) -> Iterator[str]:
     """Yield the paragraphs that describe a study."""
-    fitted, tested, subscriber = study.fitted, study.tested, study.subscriber
+    fitted = study.fitted
+    tested = study.tested
+    subscriber = study.subscriber
     yield (
         f'{len(fitted.robots)} robots are compared with the reference. The fit has its first '
         f'{len(fitted.times_s)} moments, and the test the {len(tested.times_s)} after them.'

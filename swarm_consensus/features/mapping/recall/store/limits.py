@@ -29,7 +29,8 @@ class MemoryLimits:
         if len(places) <= self.count_max and rows['size'][places].sum() <= self.bytes_max:
             return places[:0]
         places = places[np.lexsort((-places, rows['folded_kind'][places]))]
-        kinds, sizes = rows['folded_kind'][places], rows['size'][places]
+        kinds = rows['folded_kind'][places]
+        sizes = rows['size'][places]
         before = np.cumsum(sizes) - sizes
         newer_bytes_of_kind = before - before[np.searchsorted(kinds, kinds)]
         places = places[np.lexsort((-places, newer_bytes_of_kind))]
