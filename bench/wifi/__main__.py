@@ -61,6 +61,7 @@ def _parser() -> argparse.ArgumentParser:
     add('--split', action='store_true', help='the outage only cuts the swarm in two')
     add('--recovery', type=int, help='seconds for which the swarm is then watched')
     add('--video', type=float, help='Mbit/s to a distant laptop; 36 fills the access point')
+    add('--settled', action='store_true', help='wait until the gossip of the boot has ended')
     add('--keys', action='store_true', help='give the robots keys')
     add('--marks', type=_marks, help='DSCP of all classes, or of each: 0, or 40,40,0,0,0')
     add('--consensus', type=yaml.safe_load, help='that section of swarm.yaml')

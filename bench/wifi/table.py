@@ -62,7 +62,7 @@ CASES = {
     ),
     'idle': Case(
         '100 idle robots with keys',
-        '--robots 100 --hz 0 --decisions 0 --warm 4 --seconds 4 --keys',
+        '--robots 100 --hz 0 --decisions 0 --warm 4 --seconds 4 --settled --keys',
         airtime_goal_percent=15,
     ),
     'fifty': Case(

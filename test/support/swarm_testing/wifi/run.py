@@ -166,9 +166,13 @@ class Run:
             statuses = self.witness.statuses.values()
             ready = sum(status.has_quorum and len(status.alive) == robots for status in statuses)
             complete_s = complete_s + 1 if ready == robots else 0
-            if complete_s >= FORMED_S:
+            if complete_s >= FORMED_S and not (self._workload.settled and self._has_gossip()):
                 return
         raise RuntimeError(f'the swarm did not form within {FORMING_S_MAX} s')
+
+    def _has_gossip(self) -> bool:
+        runtimes = map(self.world.runtime, self.world.robots)
+        return any(runtime._parts.swim._swim.queued_updates for runtime in runtimes)
 
     def _attach(self, open_channel: OpenChannel) -> SharedChannel:
         workload = self._workload

@@ -44,6 +44,7 @@ class Workload:
     :param split: whether that only cuts the swarm in two.
     :param recovery: seconds for which the swarm is watched after all that.
     :param video: Mbit/s of an unmarked stream from the wired network to a distant laptop.
+    :param settled: whether the run also waits until the gossip of the boot has ended.
     :param keys: whether the robots have keys.
     :param marks: DSCP of each traffic class, or one for all; empty uses the robots' default.
     :param consensus: that section of swarm.yaml.
@@ -68,6 +69,7 @@ class Workload:
     split: bool = False
     recovery: int = 0
     video: float = 0
+    settled: bool = False
     keys: bool = False
     marks: tuple[int, ...] = ()
     consensus: Mapping[str, Any] = field(default_factory=dict)
