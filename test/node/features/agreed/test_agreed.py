@@ -15,6 +15,7 @@ from swarm_consensus.msg import Decision, Misbehaviour
 
 LIAR = 'robot_4'
 BATCH = 25
+DECISIONS_MAX = 60 * BATCH
 
 
 def agreed(tmp_path, robots: int, **parameters):
@@ -73,13 +74,16 @@ def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
     with SwarmProbe(honest) as probe:
         lies = {x: probe.collect(Misbehaviour, f'/{x}/misbehaviour', LATCHED) for x in honest}
         probe.wait_until_ready(alive=robots.names)
-        for first in range(0, count, BATCH):
-            subjects = [f'animal/{number}' for number in range(first, first + BATCH)]
-            decide_all(probe, honest, subjects)
+        decided = 0
+        # A proof needs two contradictory frames at one robot, which about every second batch gives.
+        while decided < count or not any(lies.values()):
+            assert decided < DECISIONS_MAX, 'no robot has proved a lie'
+            decide_all(probe, honest, [f'animal/{decided + number}' for number in range(BATCH)])
+            decided += BATCH
         # No robot published a duplicate or an extra decision.
         for name in honest:
             told = [d.subject for d in probe.decisions[name] if d.status == DECIDED]
-            assert len(told) == len(set(told)) == count, name
+            assert len(told) == len(set(told)) == decided, name
         probe.wait_for(lambda: all(s.accused == [LIAR] for s in probe.statuses.values()))
         probe.wait_for(lambda: all(lies.values()))
         for told in lies.values():
