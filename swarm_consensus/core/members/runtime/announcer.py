@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.members.overlay import crowded_heartbeat_ns
@@ -18,6 +19,8 @@ class Announcer:
         self._sender = core.sender
         self._belief_health = core.coordinator.belief_health
         self._agreed = agreed
+        self._nonce = core.boot.nonce
+        self._scale = Scale.SMALL
 
     def send_heartbeat(self, now_ns: int) -> None:
         """Send the heartbeat, if it is due."""
@@ -27,11 +30,15 @@ class Announcer:
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         # On lossy links, the probes after each lost heartbeat would cost more than is saved.
         is_stretched = self._sender.overlay.is_crowded and not self._sender.links.is_very_lossy
+        period_ns = crowded_heartbeat_ns(self._config) if is_stretched else 0
+        scale = self._sender.overlay.scale
+        if scale is not self._scale:
+            self._scale = scale
+            if scale >= Scale.LARGE:
+                # Robots that have joined together would send together, and fill the queues.
+                period_ns = 1 + self._nonce % (period_ns or self._config.presence_period_ns)
         presence = self._name_claim.take_due_presence(
-            now_ns,
-            state_hash,
-            pressure,
-            period_ns=crowded_heartbeat_ns(self._config) if is_stretched else 0,
+            now_ns, state_hash, pressure, period_ns=period_ns
         )
         if presence is not None:
             self._sender.offer_heartbeat(presence)
