@@ -87,6 +87,8 @@ def wait_for_choice(choice):
 
 
 def switch_off_robot_3(swarm):
+    # Only a robot that has reported its model is listed as away.
+    models()
     swarm.kill(['robot_3'])
     # It may have been the leader. A write succeeds only after the election.
     wait_until(lambda: command('kv', 'put', 'ready', 'yes', '--robot', 'robot_1')[0] == 0)
@@ -242,3 +244,22 @@ def test_no_decision_mixes_labels_whose_order_a_push_has_swapped(swarm, beliefs,
         # The same numbers count once they have the new labels.
         labels.reverse()
         probe.wait_for(lambda: any(each.choice == 'go' for each in decisions))
+
+
+def test_push_whose_robot_dies_during_the_upload_ends_and_does_not_block_the_next(swarm, tmp_path):
+    small = classifier(tmp_path / 'small.onnx', [[7, 0], [0, 7]])
+    large = with_ballast(small, tmp_path / 'large.onnx', size=2_000_000)
+    # Another test may have swapped the labels; if none has, this is refused.
+    command('models', 'rollback', 'signs', '--original', '--robot', 'robot_1')
+
+    async def push():
+        async with SwarmClient.connect('robot_3') as client:
+            # The push must not wait for this timeout.
+            return await client.rollout.push(
+                'signs', large, timeout=100 * WAIT_S, on_progress=lambda _: swarm.kill(['robot_3'])
+            )
+
+    outcome = asyncio.run(asyncio.wait_for(push(), WAIT_S))
+    assert not outcome.done and 'the upload has failed' in outcome.reason
+    wait_until(lambda: command('kv', 'put', 'ready', 'yes', '--robot', 'robot_1')[0] == 0)
+    assert models(f'push signs {small} --accept-disagreement').count('runs small.onnx') == 2
