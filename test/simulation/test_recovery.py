@@ -4,11 +4,14 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import BASE, TIMES, rest_in_soak
+from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_testing.wifi.run import measure
 from swarm_testing.wifi.workload import Workload
 
 from swarm_consensus.core.base.scale import Scale
+from swarm_consensus.core.members.messages import KnownVoters
 from swarm_consensus.core.members.overlay import Overlay
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 
 pytestmark = pytest.mark.slow
 
@@ -38,6 +41,22 @@ def test_swarm_recovers_from_an_outage(robots, seed):
 @pytest.mark.parametrize('robots', BOTH_SIDES)
 def test_swarm_recovers_from_a_split(robots, seed):
     check_recovery(robots, seed, 15, outage=20, split=True, recovery=30)
+
+
+def test_robots_that_lose_their_quorum_together_do_not_all_broadcast():
+    swarm = VirtualSwarm(Scale.LARGE + 5, crowd=True, record=False)
+    swarm.elect()
+    swarm.run(2)
+    swarm.record_frames()
+    for voter in swarm.robots[:3]:
+        swarm.world.crash(voter)
+    swarm.run(11)
+    senders = {
+        sent.place
+        for sent in swarm.frames
+        if KnownVoters in map(type, MESSAGES.decode_batch(sent.frame.batch))
+    }
+    assert 1 <= len(senders) <= 3
 
 
 def test_checker_detects_robots_that_do_not_doubt_themselves(monkeypatch):

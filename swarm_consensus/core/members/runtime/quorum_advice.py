@@ -14,6 +14,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.robot.robot_findings import DIRECT_LINK_FIX, describe_unheard
 from swarm_consensus.core.loop.interface.core import Core
@@ -39,6 +40,9 @@ class QuorumAdvice(Feature):
         # The message of the peer with the newest log, and when it last came.
         self._heard: KnownVoters | None = None
         self._heard_ns = 0
+        # All robots lose the quorum together. Among many, the first to send silences the others.
+        is_large = len(core.config.robots) >= Scale.LARGE
+        self._turn_ns = core.boot.nonce % PERIOD_NS if is_large else 0
         config = core.config
         # By then the requests of a campaign were answered, and a crashed voter is a suspect.
         self._patience_ns = config.peer_timeout_ns + 2 * config.election_ticks * config.tick_ns
@@ -63,9 +67,9 @@ class QuorumAdvice(Feature):
         has_quorum = raft.has_quorum
         if has_quorum or now_ns - self._heard_ns > VALID_NS:
             self._heard = None
-        if has_quorum:
+        if has_quorum or self._core.sender.overlay.is_cut_off(now_ns):
             self._due_ns = now_ns + PERIOD_NS
-        elif raft.last_index and now_ns >= self._due_ns:
+        elif raft.last_index and now_ns >= self._due_ns + self._turn_ns:
             self._due_ns = now_ns + PERIOD_NS
             self._core.sender.offer(self._own_voters(), ())
         self._watch_links(has_quorum, now_ns, outputs)
