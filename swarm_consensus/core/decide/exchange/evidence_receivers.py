@@ -23,6 +23,7 @@ class EvidenceReceivers:
     :ivar gathers: whether the swarm is large enough to gather.
     :ivar gathering_leader: the robot that gathers the evidence for the voters, or ''.
     :ivar gathering_robot: the robot that gathers the other evidence, or ''.
+    :ivar awaits_leader: whether evidence for the voters waits, since a leader should be back soon.
     """
 
     def __init__(self, core: Core, relay: Relay, gatherer: Gatherer, *, needs_range: bool) -> None:
@@ -33,6 +34,8 @@ class EvidenceReceivers:
         self.gathers = False
         self.gathering_leader = ''
         self.gathering_robot = ''
+        self.awaits_leader = False
+        self._awaits_until_ns = 0
 
     def update(self, now_ns: int) -> bool:
         """
@@ -53,10 +56,16 @@ class EvidenceReceivers:
         before = self.gathering_robot
         self.gathering_leader = ''
         self.gathering_robot = ''
+        self.awaits_leader = False
         if self.gathers:
             self.gathering_leader = self._gatherer.usable_leader(now_ns)
             volunteer = self._gatherer.volunteer(now_ns)
             self.gathering_robot = self.gathering_leader or volunteer
+            # Without a leader each item goes to nine robots, which would delay its election.
+            if self.gathering_leader or overlay.is_cut_off(now_ns):
+                self._awaits_until_ns = now_ns + core.config.peer_timeout_ns
+            is_soon = overlay.is_crowded and now_ns < self._awaits_until_ns
+            self.awaits_leader = is_soon and not self.gathering_leader
         return self.gathering_robot != before and not self._gatherer.is_volunteer(before)
 
     def is_only_for_voters(self, topic: str) -> bool:

@@ -261,6 +261,8 @@ class OwnItems:
         is_for_voters = self._relay.for_voters is not None and self._receivers.is_only_for_voters(
             item.topic
         )
+        if is_for_voters and self._receivers.awaits_leader:
+            return False
         gatherer = (
             self._receivers.gathering_leader if is_for_voters else self._receivers.gathering_robot
         )

@@ -205,15 +205,19 @@ class RadioChannel:
             self._move_speed(1.0, LARGE_STEP, now_ns)
 
     def _send_probe(self, now_ns: int) -> None:
+        peers = self._overlay.peers_in_range(now_ns)
+        if not peers:
+            # An outage says nothing about the speed of the channel.
+            self._unanswered.clear()
+            return
         if len(self._unanswered) == UNANSWERED_MAX:
             self._on_queue(now_ns - self._unanswered[0][2], now_ns, now_ns)
-        if peers := self._overlay.peers_in_range(now_ns):
-            self._probe_number += 1
-            peer = peers[self._probe_number % len(peers)]
-            if self._send(DelayProbe(self._probe_number, is_reply=False), peer):
-                self._unanswered.append((self._probe_number, peer, now_ns))
-            else:
-                self._unanswered.clear()
+        self._probe_number += 1
+        peer = peers[self._probe_number % len(peers)]
+        if self._send(DelayProbe(self._probe_number, is_reply=False), peer):
+            self._unanswered.append((self._probe_number, peer, now_ns))
+        else:
+            self._unanswered.clear()
 
     def on_probe(self, sender: str, probe: DelayProbe, now_ns: int) -> None:
         """Echo a peer's probe, or measure the queue by the reply to one of this robot."""

@@ -162,12 +162,16 @@ class Sender:
         if self.budgeted:
             share = min(budget.rate for budget in self._budgets) * PROBES_PERCENT // 100
             probe_allowance = TokenBucket(share, share, self.now_ns)
+        down_ns = outage_ns(config.peer_timeout_ns)
+        if len(config.robots) >= Scale.CROWDED:
+            # All links would count as lossy after a short outage, and double their heartbeats.
+            down_ns = config.peer_timeout_ns
         return Links(
             self._outbox.framer,
             MESSAGES,
             frame_bytes_max=config.frame_bytes_max,
             name_bytes=config.name_bytes,
-            outage_ns=outage_ns(config.peer_timeout_ns),
+            outage_ns=down_ns,
             applied=applied,
             dropped=self._dropped,
             probe_allowance=probe_allowance,
