@@ -109,6 +109,19 @@ def test_survey_of_the_voters_reach_is_spread_and_still_moves_the_lead(monkeypat
     assert 0 < max(pings_by_time.values()) < 2 * CROWDED_PINGS
 
 
+def test_congested_channel_delays_the_move_of_the_lead():
+    swarm = formed()
+    leader = swarm.leader
+    sender = swarm.runtime(leader)._core.sender
+    swarm.every(0.5, lambda: sender.links.repair.on_congestion(sender.now_ns))
+    learner = next(r for r in swarm.robots if r not in swarm.status(leader).status.voters)
+    swarm.world.network.cut_one_way(learner, leader)
+    swarm.run(6)
+    assert swarm.leader == leader
+    swarm.run(6)
+    assert swarm.leader != leader
+
+
 def test_robots_that_fail_together_are_missed_within_seconds():
     swarm = formed()
     voters = swarm.status(swarm.leader).status.voters
