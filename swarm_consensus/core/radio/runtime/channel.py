@@ -152,6 +152,9 @@ class RadioChannel:
         busy = {use for use, usage in usages.items() if usage >= BUSY_USAGE}
         if not self.needs_repairs:
             busy.discard(ChannelUse.REPAIRS)
+        if self._usages[ChannelUse.AGREED] < BUSY_USAGE:
+            # A single epoch fills a period, and takes longer if the robots differ in their speed.
+            busy.discard(ChannelUse.AGREED)
         paced = sum(usages[use] * each.rate for use, each in self.allowances.items())
         other = max(0.0, self._take_airtime_ns() / period_ns - paced) / self.speed
         usages[ChannelUse.OTHER] = other / (
