@@ -59,7 +59,9 @@ class EvidenceRoutes:
             self._send_vector(message, send.key, now_ns)
         else:
             self._sender.offer(message, send.to, send.key)
-            self._own.spend(self._cost_ns(message, send.to), now_ns)
+            # Rounds never end, so they count as a noisy subject.
+            changes = self._channel.allowances[ChannelUse.CHANGES]
+            changes.spend(self._cost_ns(message, send.to), now_ns)
 
     def _send_hello(self, hello: Hello, key: str, now_ns: int) -> None:
         sender = self._sender

@@ -16,6 +16,7 @@ from swarm_consensus.core.decide.exchange.evidence_items import ItemSigner
 from swarm_consensus.core.decide.protocol.messages import Items
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.loop.values.events import FlowNotification
+from swarm_consensus.core.radio.runtime import channel
 from swarm_consensus.core.radio.runtime.channel import SHARES, ChannelUse
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import SIGNATURE_BYTES
@@ -138,6 +139,24 @@ def test_belief_that_waited_arrives_with_its_true_age(monkeypatch):
     assert swarm.decisions('r2')[-1].choice == 'fox'
     assert swarm.now_s - seen_s > 0.1
     assert swarm.decisions('r2')[-1].oldest_age_s == pytest.approx(swarm.now_s - seen_s, abs=0.03)
+
+
+def test_rounds_of_averaging_do_not_delay_a_quiet_subject(monkeypatch):
+    # A round then takes seconds of either share.
+    monkeypatch.setitem(SHARES, ChannelUse.BELIEFS, 0.0005)
+    monkeypatch.setitem(SHARES, ChannelUse.CHANGES, 0.0005)
+    monkeypatch.setattr(channel, 'SPEED_MAX', 1.0)
+    rounds = policy(3, level=Level.FUSED, gossip=Gossip.AVERAGING, evidence_age_max_ns=20 * SECOND)
+    swarm = VirtualSwarm(3, policies=[rounds, policy(3, name='door', level=Level.FUSED)])
+    swarm.elect()
+    for robot in swarm.robots:
+        swarm.believe(robot, 0.9, 0.05, 0.05)
+    swarm.run(5)
+    for robot in swarm.robots:
+        swarm.believe(robot, 0.9, 0.05, 0.05, subject='door')
+    swarm.run(0.1)
+    for robot in swarm.robots:
+        assert ('door', 'cat') in {(each.subject, each.choice) for each in swarm.decisions(robot)}
 
 
 @pytest.mark.slow
