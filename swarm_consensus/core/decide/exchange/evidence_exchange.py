@@ -363,7 +363,7 @@ class EvidenceExchange(Feature):
         holds_repairs = has_backlog or not allowances[ChannelUse.REPAIRS].is_open(now_ns)
         holds_tables = has_backlog or not allowances[ChannelUse.TABLES].is_open(now_ns)
         sends = self._relay.take_effects(holds_repairs, hold_tables=holds_tables)
-        if may_send and allowances[ChannelUse.CHANGES].is_open(now_ns):
+        if may_send and allowances[ChannelUse.CHANGES].opens_ns <= now_ns:
             for fusion in self._fusions:
                 sends += fusion.take_effects()
         for send in sends:
