@@ -40,6 +40,7 @@ class EvidenceRoutes:
         self._relay = relay
         self._channel = core.sender.channel
         self._own = self._channel.allowances[ChannelUse.BELIEFS]
+        self._changes = self._channel.allowances[ChannelUse.CHANGES]
         self._repairs = self._channel.allowances[ChannelUse.REPAIRS]
         self._receivers = receivers
         self._own_items = own_items
@@ -59,9 +60,8 @@ class EvidenceRoutes:
             self._send_vector(message, send.key, now_ns)
         else:
             self._sender.offer(message, send.to, send.key)
-            # Rounds never end, so they count as a noisy subject.
-            changes = self._channel.allowances[ChannelUse.CHANGES]
-            changes.spend(self._cost_ns(message, send.to), now_ns)
+            # Averaging and robust gossip send continuously, so they count as noisy subjects.
+            self._changes.spend(self._cost_ns(message, send.to), now_ns)
 
     def _send_hello(self, hello: Hello, key: str, now_ns: int) -> None:
         sender = self._sender

@@ -36,8 +36,8 @@ from swarm_consensus.core.members.protocol.messages import (
 # Election timeouts without a reply after which a follower counts as unreachable. Each spans several
 # heartbeats, so ordinary packet loss does not trigger it.
 SILENT_TIMEOUTS = 3
-# The factor on that time in a crowded swarm whose channel is congested, and so loses many replies.
-CONGESTED_STRETCH = 4
+# A congested channel loses many replies, so a crowded swarm multiplies SILENT_TIMEOUTS by this.
+CONGESTED_SILENCE_FACTOR = 4
 # Maximum number of survey rounds; on lossy links, few replies arrive per round.
 ROUNDS_MAX = 10
 # A crowded swarm pings this many robots in each `probe_timeout`. Each ping costs three packets, and
@@ -174,7 +174,7 @@ class LeaderReachability:
         silent_ticks = self._silent_ticks
         sender = self._sender
         if sender.overlay.is_crowded and sender.links.repair.suspended_ns(self._now_ns):
-            silent_ticks *= CONGESTED_STRETCH
+            silent_ticks *= CONGESTED_SILENCE_FACTOR
         silent = self._raft.tracker.silent_followers(silent_ticks)
         alive = self._members.alive(self._now_ns) if silent else ()
         return [robot for robot in silent if robot in alive]

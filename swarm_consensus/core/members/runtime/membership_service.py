@@ -39,7 +39,7 @@ OVERLOAD_STRETCH = 4
 # In a crowded swarm, a burst of evidence delays frames for longer than a probe waits, and each
 # false suspicion is broadcast. So a robot is suspected only after this part of `peer_timeout`.
 CROWDED_SILENCE_PERCENT = 90
-# The factor on that time while the channel is congested, and for a while afterwards.
+# Factor on the silence before a suspicion, during congestion and for a while afterwards.
 CONGESTED_STRETCH = 2
 # Maximum number of silent robots probed by one message.
 TARGETS = 8

@@ -153,7 +153,8 @@ class RadioChannel:
         if not self.needs_repairs:
             busy.discard(ChannelUse.REPAIRS)
         if self._usages[ChannelUse.AGREED] < BUSY_USAGE:
-            # A single epoch fills a period, and takes longer if the robots differ in their speed.
+            # One `agreed` decision can use up a period's allowance, and it is slower if only some
+            # robots raise their speed. So this use counts as busy from its second busy period.
             busy.discard(ChannelUse.AGREED)
         paced = sum(usages[use] * each.rate for use, each in self.allowances.items())
         other = max(0.0, self._take_airtime_ns() / period_ns - paced) / self.speed

@@ -142,7 +142,7 @@ def test_belief_that_waited_arrives_with_its_true_age(monkeypatch):
 
 
 def test_rounds_of_averaging_do_not_delay_a_quiet_subject(monkeypatch):
-    # A round then takes seconds of either share.
+    # With these tiny shares, one round of averaging uses up an allowance for seconds.
     monkeypatch.setitem(SHARES, ChannelUse.BELIEFS, 0.0005)
     monkeypatch.setitem(SHARES, ChannelUse.CHANGES, 0.0005)
     monkeypatch.setattr(channel, 'SPEED_MAX', 1.0)

@@ -109,7 +109,7 @@ def test_survey_of_the_voters_reach_is_spread_and_still_moves_the_lead(monkeypat
     assert 0 < max(pings_by_time.values()) < 2 * CROWDED_PINGS
 
 
-def test_congested_channel_delays_the_move_of_the_lead():
+def test_congestion_delays_leadership_transfer():
     swarm = formed()
     leader = swarm.leader
     sender = swarm.runtime(leader)._core.sender

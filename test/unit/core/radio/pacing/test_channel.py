@@ -78,11 +78,11 @@ def test_traffic_that_is_not_paced_counts_too():
 
 def test_speed_falls_for_a_queue_and_recovers():
     loaded = LoadedChannel()
-    assert loaded.run([ChannelUse.AGREED], [4, 4, *[400] * 11]) == SPEED_MIN
+    assert loaded.run([ChannelUse.AGREED], [4, 4, *[400] * 10]) == SPEED_MIN
     assert loaded.run([ChannelUse.AGREED], [30] * 14) == pytest.approx(1.0)
 
 
-def test_single_epoch_does_not_change_the_speed():
+def test_agreed_traffic_raises_the_speed_only_after_two_busy_periods():
     loaded = LoadedChannel()
     assert loaded.run([ChannelUse.AGREED], [1]) == 1.0
     assert loaded.run([ChannelUse.AGREED], [1]) > 1.0
