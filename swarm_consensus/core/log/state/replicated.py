@@ -240,6 +240,7 @@ class ReplicatedState(ABC):
         self.format = 1 if item is None else parse_format(item.value)
         self.rules = rules_of(self.format)
         self.ledger.is_limited = self.rules.limits_ledger
+        self.keyvalue.has_reserve = self.rules.reserves_key_changes
 
     def _forget_decisions(self, command: ForgetCommand) -> Applied:
         takes_effect = command.step is ForgetStep.FORGET and command.term == self.term

@@ -33,6 +33,7 @@ class ApplyRules:
     :param bounds_parents: the limits of a mission's history hold when its child ends.
     :param advises_missions: a large history gets the event `ContinueAdvised`, and the limit of all
         missions fails the one that has ignored it most.
+    :param reserves_key_changes: a full key-value store still takes changes of signing keys.
     """
 
     commands_up_to: int | None
@@ -45,6 +46,7 @@ class ApplyRules:
     limits_ledger: bool
     bounds_parents: bool
     advises_missions: bool
+    reserves_key_changes: bool
 
 
 def rules_of(storage_format: int) -> ApplyRules:
@@ -60,6 +62,7 @@ def rules_of(storage_format: int) -> ApplyRules:
         limits_ledger=storage_format >= 29,
         bounds_parents=storage_format >= 29,
         advises_missions=storage_format >= 35,
+        reserves_key_changes=storage_format >= 35,
     )
 
 

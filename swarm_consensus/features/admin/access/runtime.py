@@ -53,23 +53,22 @@ from swarm_consensus.features.admin.access.overheard import NewsReader, sent_by_
 from swarm_consensus.features.admin.access.stored_changes import change_records, recorded_changes
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import (
-    RESERVED_PREFIX,
+    KEY_CHANGES_PREFIX,
     Put,
     Result,
     ResultStatus,
+    prefix_end,
 )
 from swarm_consensus.features.keyvalue.runtime import REASONS
 
-LOG_PREFIX = f'{RESERVED_PREFIX}keys/'
-# The first key after all that have this prefix.
-_LOG_END = f'{RESERVED_PREFIX}keys0'
+_LOG_END = prefix_end(KEY_CHANGES_PREFIX)
 # Limits of one read of the store.
 _READ_COUNT_MAX, _READ_BYTES_MAX = 10_000, 4_000_000
 
 
 def log_key(swarm: str, change: KeyringChange) -> str:
     """Return the key of a change in the store; a junk value cannot take its place."""
-    return f'{LOG_PREFIX}{change.number:09d}/{digest(swarm, change)[:8].hex()}'
+    return f'{KEY_CHANGES_PREFIX}{change.number:09d}/{digest(swarm, change)[:8].hex()}'
 
 
 class AccessFeature(Feature):
@@ -206,11 +205,11 @@ class AccessFeature(Feature):
 
     def on_commits_applied(self, changed: Sequence[Event], outputs: list[Output]) -> None:
         """Take newly committed changes."""
-        if any(event.key.startswith(LOG_PREFIX) for event in changed):
+        if any(event.key.startswith(KEY_CHANGES_PREFIX) for event in changed):
             self._read_log()
 
     def _read_log(self) -> None:
-        first = f'{LOG_PREFIX}{self._history.count + 1:09d}'
+        first = f'{KEY_CHANGES_PREFIX}{self._history.count + 1:09d}'
         page = self._core.state.keyvalue.range(first, _LOG_END, _READ_COUNT_MAX, _READ_BYTES_MAX)
         changes = []
         for item in sorted(page.items, key=lambda item: item.created_index):

@@ -25,6 +25,8 @@ TRANSACTION_MAX = 128
 ANY = -1
 # Prefix of the package's own keys. Users cannot change them and see them only on explicit request.
 RESERVED_PREFIX = 'swarm_consensus/'
+# Prefix of the admissions and revocations of the members' signing keys.
+KEY_CHANGES_PREFIX = f'{RESERVED_PREFIX}keys/'
 
 _CODE_POINT_MAX = 0x10FFFF
 _SURROGATES = range(0xD800, 0xE000)

@@ -12,6 +12,7 @@ from swarm_consensus.core.base.images import ImageError, RowMaker, rows_now
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.keyvalue.protocol.leases import Leases
 from swarm_consensus.features.keyvalue.protocol.operations import (
+    KEY_CHANGES_PREFIX,
     KEY_CHARACTERS_MAX,
     RESERVED_PREFIX,
     TTL_MS_MAX,
@@ -36,10 +37,14 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
 # Limits of the whole store; part of the state machine, so equal on every robot.
 KEYS_MAX = 100_000
 STORE_BYTES_MAX = 32 << 20
+# Changes of signing keys may exceed those limits by this much, so that a program that fills the
+# store cannot prevent its own revocation.
+RESERVE_KEYS = 8192
+RESERVE_BYTES = 4 << 20
 # Bytes charged per key in addition to its name and value.
 ITEM_OVERHEAD_BYTES = 200
 
-_MANY = Bounds(length_max=KEYS_MAX)
+_MANY = Bounds(length_max=KEYS_MAX + RESERVE_KEYS)
 # Cached because enum lookups are slow and most commands are puts.
 _DONE = ResultStatus.DONE
 _PUT = EventKind.PUT
@@ -84,11 +89,13 @@ class KeyValueStore:
     The key-value store.
 
     :ivar leases: the leases and committed time.
+    :ivar has_reserve: whether the log's format lets changes of signing keys use the reserve.
     :ivar _keys: all keys, sorted.
     """
 
     def __init__(self) -> None:
         self.leases = Leases()
+        self.has_reserve = False
         self._keys: list[str] = []
         self._items: dict[str, Item] = {}
         self._bytes = 0
@@ -216,13 +223,22 @@ class KeyValueStore:
             return _stands(ResultStatus.LEASE_NOT_FOUND, index, before)
         if before is None:
             growth = len(put.key) + len(put.value) + ITEM_OVERHEAD_BYTES
-            if len(self._items) >= KEYS_MAX:
-                return _stands(ResultStatus.FULL, index, before)
+            is_full = len(self._items) >= KEYS_MAX
         else:
             growth = len(put.value) - len(before.value)
-        if growth > 0 and self._bytes + growth > STORE_BYTES_MAX:
+            is_full = False
+        is_full |= growth > 0 and self._bytes + growth > STORE_BYTES_MAX
+        if is_full and not self._fits_reserve(put.key, growth):
             return _stands(ResultStatus.FULL, index, before)
         return self._set(index, put, before, events)
+
+    def _fits_reserve(self, key: str, growth: int) -> bool:
+        return (
+            self.has_reserve
+            and key.startswith(KEY_CHANGES_PREFIX)
+            and len(self._items) < KEYS_MAX + RESERVE_KEYS
+            and self._bytes + growth <= STORE_BYTES_MAX + RESERVE_BYTES
+        )
 
     def _set(self, index: int, put: Put, before: Item | None, events: Events) -> Result:
         """Set a key after the limits have been checked."""
@@ -324,7 +340,7 @@ class KeyValueStore:
             self._items[item.key] = item
             self._bytes += _size(item)
             self.leases.attach(item.key, item.lease)
-        if len(self._keys) > KEYS_MAX or image.time_index > index:
+        if len(self._keys) > KEYS_MAX + RESERVE_KEYS or image.time_index > index:
             raise ImageError(f'too many keys, or time index {image.time_index} is after {index}')
         return self
 

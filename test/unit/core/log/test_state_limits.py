@@ -50,7 +50,7 @@ ROWS_MAX = {
     'StateImage': [sessions.SESSIONS_MAX, OUTCOMES, OUTCOMES, OUTCOMES],
     'ClientIdsImage': [CACHED, sum(seen_ids.BUCKETS)],
     'LedgerImage': [ledger.SUBJECTS_MAX, ledger.HISTORY_MAX],
-    'KeyValueImage': [store.KEYS_MAX, leases.LEASES_MAX],
+    'KeyValueImage': [store.KEYS_MAX + store.RESERVE_KEYS, leases.LEASES_MAX],
     'BookImage': [TASKS, book.ROBOTS_MAX],
     # An event counts at least 100 bytes, and has at most four timers.
     'MissionsImage': [

@@ -2,6 +2,7 @@
 The verified changes of keys, and the keyring that results from them.
 
 The history only grows, and a revoked key is never valid again. A change overrides the files.
+Old changes cannot be dropped, because a returning robot verifies each one that it has missed.
 """
 
 from __future__ import annotations
@@ -16,6 +17,8 @@ from swarm_consensus.features.admin.access.history.changes import digest, is_sig
 from swarm_consensus.features.admin.access.history.messages import KeyringChange
 
 OVERTAKEN = 'another change of keys came first; check the keys and try again'
+# Admissions end early enough to leave one change for the revocation of each valid key.
+KEY_CHANGES_MAX = 4096
 
 
 class KeyHistory:
@@ -145,6 +148,13 @@ class KeyHistory:
             return f'"{name}" is a robot; a station needs a name of its own'
         if change.role == ROBOT and keyring.is_station(name):
             return f'"{name}" is a station; a robot needs a name of its own'
+        revocations_left = len(keyring.holders.keys() | {name})
+        if self.count + 1 + revocations_left > KEY_CHANGES_MAX:
+            return (
+                f'the swarm has had {self.count} changes of keys, and the rest of its '
+                f'{KEY_CHANGES_MAX} are reserved for revocations; list the key under `members` '
+                'with a new name, and restart the robots one by one'
+            )
         return ''
 
     def _author_refusal(self, change: KeyringChange) -> str:

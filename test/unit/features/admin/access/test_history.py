@@ -11,6 +11,7 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, secret_of, swa
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.radio.keys.keyring import Keyring
+from swarm_consensus.features.admin.access.history import key_history
 from swarm_consensus.features.admin.access.history.changes import signed
 from swarm_consensus.features.admin.access.history.gossip import KeyGossip
 from swarm_consensus.features.admin.access.history.key_history import OVERTAKEN, KeyHistory
@@ -112,3 +113,19 @@ def test_self_revoked_key_cannot_sign_further_changes():
     found = KeyHistory(SWARM, Keyring([holder('bob', 'operator')]))
     found.extend([revoked, key_change(revoked, 'x', role='robot', author='bob')])
     assert found.count == 0 and found.unverified == 'the key of "bob" was revoked'
+
+
+def test_full_history_refuses_admissions_and_has_room_to_revoke_each_key(monkeypatch):
+    monkeypatch.setattr(key_history, 'KEY_CHANGES_MAX', 20)
+    found, last = history(), None
+    for number in range(20):
+        change = key_change(last, f'guest_{number}', role='observer')
+        if refusal := found.refusal(change, ROBOTS):
+            break
+        found.extend([last := change])
+    assert 'reserved for revocations' in refusal and found.count == 7
+    for name in found.keyring.holders.keys() - {OPERATOR}:
+        last = key_change(last, name, revoke=found.keyring.key(name))
+        assert not found.refusal(last, ROBOTS)
+        found.extend([last])
+    assert list(found.keyring.holders) == [OPERATOR] and found.count < 20

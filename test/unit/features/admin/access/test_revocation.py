@@ -28,9 +28,10 @@ from swarm_consensus.core.loop.values.events import Notice
 from swarm_consensus.core.members.messages import VoterChangeResponse
 from swarm_consensus.features.admin.access.history.changes import CHANGES
 from swarm_consensus.features.admin.access.history.key_history import OVERTAKEN
-from swarm_consensus.features.admin.access.runtime import LOG_PREFIX, log_key
+from swarm_consensus.features.admin.access.runtime import log_key
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
-from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
+from swarm_consensus.features.keyvalue.protocol import store
+from swarm_consensus.features.keyvalue.protocol.operations import KEY_CHANGES_PREFIX, Delete, Put
 from swarm_consensus.simulation.network import Faults
 
 LOSSY = Faults(loss=0.2, duplication=0.1, delay_max_ns=30 * MILLISECOND)
@@ -152,8 +153,8 @@ def test_robot_with_new_disk_learns_revocation_after_log_compaction(deleted):
     revoke(swarm, leader, revoked)
     if deleted:
         write_as_robot(swarm, leader, Delete(log_key(SWARM, key_report(swarm, leader).changes[0])))
-        store = swarm.world.runtime(leader).state.keyvalue
-        assert not store.range(LOG_PREFIX, f'{LOG_PREFIX}~', 9, 999).items
+        stored = swarm.world.runtime(leader).state.keyvalue
+        assert not stored.range(KEY_CHANGES_PREFIX, f'{KEY_CHANGES_PREFIX}~', 9, 999).items
     for _ in range(30):
         swarm.change(leader, Put('filler', b''))
         swarm.run(0.02)
@@ -259,7 +260,7 @@ def test_one_of_two_concurrent_key_changes_wins_and_replay_is_refused():
         change = changes[robot]
         # A repeated request gets the same response as the first.
         assert await_change(swarm, submit_change(swarm, 'r3', change)).reason == reason
-        write_as_robot(swarm, 'r1', Put(f'{LOG_PREFIX}999', CHANGES.encode(change)))
+        write_as_robot(swarm, 'r1', Put(f'{KEY_CHANGES_PREFIX}999', CHANGES.encode(change)))
     assert all(
         set(keyring_of(swarm, r).holders) == {*swarm.robots, OPERATOR, OBSERVER} for r in keys
     )
@@ -343,3 +344,14 @@ def test_revocation_of_the_leader_is_answered_before_the_timeout(robots):
     asked_s = swarm.now_s
     revoke(swarm, next(each for each in swarm.robots if each != leader), leader)
     assert swarm.now_s - asked_s < 0.5
+
+
+@pytest.mark.parametrize(('limit', 'value'), [('KEYS_MAX', 1), ('STORE_BYTES_MAX', 300)])
+def test_full_key_value_store_still_takes_a_revocation(monkeypatch, limit, value):
+    swarm = start_with_keys()
+    monkeypatch.setattr(store, limit, value)
+    refused = swarm.wait_for(swarm.change('r1', Put('note', b'')), KeyValueResponse, 2)
+    assert refused.status is Status.REFUSED
+    revoke(swarm, 'r1', OBSERVER)
+    swarm.run(0.5)
+    assert all(keyring_of(swarm, robot).is_revoked(OBSERVER) for robot in swarm.robots)

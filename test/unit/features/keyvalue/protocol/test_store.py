@@ -308,3 +308,14 @@ def test_a_transaction_changes_all_keys_or_none() -> None:
         ('a', b'2'), ('c', b'1'), ('d', b'1'),
     ]  # fmt: skip
     assert KeyValueStore.restored(store.image(), 5).image() == store.image()
+
+
+@pytest.mark.parametrize(('has_reserve', 'accepted'), [(True, 3), (False, 1)])
+def test_reserve_for_changes_of_keys_is_bounded(monkeypatch, has_reserve, accepted):
+    monkeypatch.setattr(store_module, 'KEYS_MAX', 1)
+    monkeypatch.setattr(store_module, 'RESERVE_KEYS', 2)
+    store = KeyValueStore()
+    store.has_reserve = has_reserve
+    for index in range(1, 6):
+        store.apply(index, Put(f'{store_module.KEY_CHANGES_PREFIX}{index}', b''))
+    assert len(KeyValueStore.restored(store.image(), 5)) == accepted
