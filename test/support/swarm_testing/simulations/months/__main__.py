@@ -9,6 +9,7 @@ import gc
 from pathlib import Path
 import random
 import sys
+import uuid
 
 from swarm_testing.simulations.months.bounds import excesses
 from swarm_testing.simulations.months.limits import lower_limits
@@ -58,8 +59,9 @@ def main() -> int:
     parser.add_argument('--seed', type=int, default=1)
     arguments = parser.parse_args()
     lower_limits()
-    # The stores draw their jitter from the global generator.
+    # Make the jitter of the stores and the ids of the clients reproducible.
     random.seed(arguments.seed)
+    uuid.uuid4 = lambda: uuid.UUID(int=random.getrandbits(128))
     # Collections take a noticeable share of the time, and the nights leave little garbage.
     gc.freeze()
     gc.set_threshold(50_000)

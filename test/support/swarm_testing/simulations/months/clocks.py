@@ -13,15 +13,20 @@ from swarm_consensus.core.storage.turns import Turns
 from swarm_consensus.simulation.in_process import START_S
 
 DAY_S = 86_400
-_STORES = tuple(
-    f'swarm_consensus.{name}'
-    for name in ('core.storage', 'features.event_log', 'features.mapping.recall', 'features.models')
-) + ('swarm_consensus.features.rollout',)
+_PACKAGES = (
+    'swarm_consensus.core.client.loops',
+    'swarm_consensus.core.storage',
+    'swarm_consensus.features.event_log',
+    'swarm_consensus.features.keyvalue.client',
+    'swarm_consensus.features.mapping.recall',
+    'swarm_consensus.features.models',
+    'swarm_consensus.features.rollout',
+)
 
 
 class RobotClocks:
     """
-    Replaces the module `time` in the stores. The nights pass only on the wall clock.
+    Replaces the module `time` in stores and clients. The nights pass only on the wall clock.
 
     :ivar robot: the robot whose stores run now.
     :ivar errors_s: how far the wall clock of each robot is ahead.
@@ -35,7 +40,7 @@ class RobotClocks:
         self.started: list[SteppedTurns] = []
         self._world = world
         for name, module in list(sys.modules.items()):
-            if name.startswith(_STORES):
+            if name.startswith(_PACKAGES):
                 if getattr(module, 'time', None) is time:
                     module.time = self
                 if getattr(module, 'Turns', None) is Turns:

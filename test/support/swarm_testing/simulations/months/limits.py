@@ -9,8 +9,6 @@ from swarm_testing.charging_hall import MAP
 
 SWARM = 'months'
 WORK_PLACE = 2.5, 2.0
-# A robot keeps each change of keys for good, so daily ones would never be level.
-KEY_CHANGE_DAYS = 3
 STREAM_BYTES = 24_000
 MEMORIES = 50
 MODEL_BYTES = 70_000
@@ -66,6 +64,7 @@ CONSTANTS = {
     'core.log.state.deduplication': {'CACHED_MAX': 10},
     'core.log.state.seen_ids': {'BUCKETS': (1, 1, 1), 'BUCKET_GROUPS_MAX': 4},
     'core.log.state.sessions': {'SESSIONS_MAX': 8},
+    'features.admin.access.history.key_history': {'KEY_CHANGES_MAX': 12},
     'features.agreed.protocol.census': {'SHARDS': 2},
     'features.agreed.protocol.messages': {'RECENT_MAX': 3},
     'features.event_log.protocol.producers': {'PRODUCERS_MAX': 2},

@@ -8,8 +8,10 @@ import json
 
 from swarm_consensus.core.base.units import HOUR_MS
 from swarm_consensus.core.decide.beliefs.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.admin.access.messages import KeyChangeRequest, KeyChangeResponse
 from swarm_consensus.features.admin.findings.messages import AcknowledgeRequest
+from swarm_consensus.features.admin.stations.messages import ItemArrived, RobotHeard
 from swarm_consensus.features.admin.stations.node.gateway.audit import Audit
 from swarm_consensus.features.fleet.charging.protocol.board import HOLDERS
 from swarm_consensus.features.fleet.controls.messages import ControlRequest
@@ -44,12 +46,13 @@ from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
 from swarm_consensus.srv import Remember
 from swarm_testing.charging_hall import CHARGERS
 from swarm_testing.key_changes import key_change
-from swarm_testing.keyed_swarm import OPERATOR, holder
-from swarm_testing.simulations.months.limits import KEY_CHANGE_DAYS, SWARM, WORK_PLACE
+from swarm_testing.keyed_swarm import OPERATOR, stranger_keys
+from swarm_testing.simulations.months.limits import SWARM, WORK_PLACE
 from swarm_testing.simulations.months.robot import BROKEN
 from swarm_testing.simulations.months.swarm import NightlySwarm
 from swarm_testing.simulations.months.training import MODEL
 from swarm_testing.simulations.months.user import TIMEOUT_NS, CrewUser, Waits
+from swarm_testing.virtual_stations import STREAM
 
 LAPTOP = 'laptop'
 # Two places in the west room, between which the robots take turns to drive.
@@ -66,6 +69,8 @@ class OperatorWork:
         self._user = user
         self._day = 0
         self._last_key_change = None
+        self._contacts = swarm.virtual.inbox(RobotHeard)
+        self._items = swarm.virtual.inbox(ItemArrived)
 
     def begin(self, day: int) -> None:
         """Start the jobs of a day."""
@@ -155,18 +160,45 @@ class OperatorWork:
         yield from user.changing(KeyValueResponse, *request, robot=self._crew[0])
 
     def replace_key(self) -> Waits:
-        """Give a laptop a new key on the first days; each robot must have the last one."""
-        day = min(self._day, KEY_CHANGE_DAYS - 1)
-        if day == self._day:
-            old = holder(LAPTOP, number=day - 1).key if day else b''
-            change = key_change(
-                self._last_key_change, LAPTOP, role='observer', revoke=old, key=day, swarm=SWARM
+        """Give a laptop a new key, until the history is full, and then use the laptop."""
+        swarm, last = self._swarm, self._last_key_change
+        number = last.number if last else 0
+        old = last.key if last else b''
+        change = key_change(last, LAPTOP, role='observer', revoke=old, key=number, swarm=SWARM)
+        key = swarm.virtual.request(self._user.any(), KeyChangeRequest, change, TIMEOUT_NS)
+        yield 'a KeyChangeResponse', lambda: swarm.virtual.responses(key, KeyChangeResponse)
+        response = swarm.virtual.response(key, KeyChangeResponse)
+        if 'reserved for revocations' not in response.reason:
+            assert response.status == Status.DECIDED, response
+            self._last_key_change = last = change
+        keyrings = [robot.runtime.keyring for robot in swarm.robots.values()]
+        yield 'all robots have the key', lambda: all(x.key(LAPTOP) == last.key for x in keyrings)
+        yield from self._use_laptop(last.number - 1)
+
+    def _use_laptop(self, key_number: int) -> Waits:
+        """Call each robot from a new station process, which then dies with open streams."""
+        swarm, stations = self._swarm, self._swarm.stations
+        keys = stranger_keys(LAPTOP, swarm.keys[OPERATOR], key_number)
+        stations.add_station(LAPTOP, keys)
+        heard, answered = set(), set()
+
+        def hears_all() -> bool:
+            heard.update(each.robot for _, _, each in self._contacts.take())
+            return heard.issuperset(swarm.robots)
+
+        yield 'the station hears each robot', hears_all
+        for robot in self._crew:
+            stations.call(LAPTOP, robot, endpoint=STREAM)
+        calls = {stations.call(LAPTOP, robot, b'status') for robot in self._crew}
+
+        def are_answered() -> bool:
+            answered.update(
+                item.call for _, _, item in self._items.take() if item.data == b'status'
             )
-            yield from self._user.asking(KeyChangeResponse, KeyChangeRequest, change, TIMEOUT_NS)
-            self._last_key_change = change
-        key = holder(LAPTOP, number=day).key
-        keyrings = [robot.runtime.keyring for robot in self._swarm.robots.values()]
-        yield 'all robots have the key', lambda: all(x.key(LAPTOP) == key for x in keyrings)
+            return answered == calls
+
+        yield 'each robot answers the station', are_answered
+        swarm.world.crash(LAPTOP)
 
     def audit(self) -> Waits:
         """Record the changes of a station, as each robot's gateway does."""

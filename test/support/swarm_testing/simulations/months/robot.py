@@ -177,6 +177,7 @@ class BootedRobot:
             opened,
             record if self.name == config.robots[0] else None,
             keys=settings.keys,
+            stations=True,
             missions=settings.missions,
             file_chunks=lambda: self.files.chunks,
             models=self.training.worker.setups,

@@ -25,6 +25,7 @@ from swarm_testing.simulations.months import limits
 from swarm_testing.simulations.months.body import RobotBody
 from swarm_testing.simulations.months.clocks import DAY_S, RobotClocks
 from swarm_testing.simulations.months.robot import BootedRobot, FolderWorld
+from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 STEP_S = 0.1
@@ -59,7 +60,7 @@ class NightlySwarm:
         file = parse_swarm(limits.FILE.replace('MODEL', str(MODEL)), 'swarm.yaml')
         nodes = [each for each in compose(file) if each.executable == CONSENSUS_NODE]
         self.names = tuple(robot.name for robot in file.robots)
-        keys = swarm_keys(self.names)
+        self.keys = keys = swarm_keys(self.names)
         # A robot with a private link keeps the stream `audit`.
         link = {'network.link': 'private'}
         self._boots = {
@@ -80,6 +81,7 @@ class NightlySwarm:
         )
         self.world.listen(self._hear)
         self.missions = MissionDriver(self.virtual)
+        self.stations = StationDriver(self.virtual)
         self.clocks = RobotClocks(self.world)
         self.robots: dict[str, BootedRobot] = {}
         self.bodies = {
@@ -95,7 +97,8 @@ class NightlySwarm:
         assert not isinstance(output, RestartRequired), f'{robot} restarts: {output}'
         if isinstance(output, HeldPath):
             self.bodies[robot].point.held = output
-        self.robots[robot].hear(output)
+        if robot in self.names:
+            self.robots[robot].hear(output)
 
     def power_on(self, day: int, names: tuple[str, ...]) -> None:
         """Boot robots in a random order."""
@@ -117,6 +120,7 @@ class NightlySwarm:
             self.robots.pop(name).power_off(is_cut=self.random.random() < 0.5)
             self.run(STEP_S)
         self.virtual.forget_outputs()
+        self.virtual.frames.clear()
 
     def run(self, seconds: float) -> None:
         for _ in range(round(seconds / STEP_S)):

@@ -50,6 +50,7 @@ from swarm_consensus.srv import Remember
 from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.work_record.reader import WorkRecordReader
+from swarm_testing.simulations.months.billing import BillingProgram
 from swarm_testing.simulations.months.clocks import DAY_S
 from swarm_testing.simulations.months.limits import MODEL_BYTES, WORK_PLACE
 from swarm_testing.simulations.months.operators import OperatorWork
@@ -88,6 +89,7 @@ class DailyWork:
         self._was_ahead = False
         self._user = CrewUser(swarm, crew)
         self._operators = OperatorWork(swarm, crew, self._user)
+        self._billing = BillingProgram(swarm, crew)
         self._done_tasks: set[str] = set()
         swarm.virtual.listen(self._note_done_task)
 
@@ -178,13 +180,8 @@ class DailyWork:
                 )
                 response = self._user.call(robot, streams.append, request)
                 assert response.status == Status.DECIDED, response
-            position = self._user.state.keyvalue.get(f'log/billing/orders/{robot}')
-            offset = 0 if position is None else int(position.value)
-            request = channel.ReadRecordsRequest('orders', channel.ReadStart.OFFSET, offset)
-            page = self._user.call(robot, streams.read, request)
-            assert len(page.offsets) == RECORDS and not page.missing, (page.offsets, page.missing)
-            put = Put(f'log/billing/orders/{robot}', b'%d' % page.next)
-            self._user.change(KeyValueResponse, KeyValueRequest, put)
+        count = RECORDS * len(self._crew)
+        self._billing.consume(self._user.any(), count, crashes=self.day % 3 == 1)
 
     def capture(self) -> None:
         """Capture scans. Their budget falls as the day's journals grow, so the time is fixed."""
