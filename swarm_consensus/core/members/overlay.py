@@ -11,17 +11,14 @@ occasional broadcast finds robots that are not known to be alive.
 
 A robot that hears nobody is *cut off*, and keeps its peers. After an outage of the access point,
 the swarm therefore goes on as it was, instead of forming anew.
-
-Congestion causes false suspicions, and gossip about them adds to the congestion. So membership
-gossip and broadcast heartbeats are rate-limited, with an equal share for each robot (as in RTCP).
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable
 
 from swarm_consensus.core.base.scale import Scale
-from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.loop.values.config import RuntimeConfig
 from swarm_consensus.core.members.peer_tracker import PeerTracker
@@ -36,13 +33,6 @@ IN_RANGE_TIMEOUTS = 15
 # `peer_timeout`: after half of it, a neighbour would probe.
 CROWDED_HEARTBEAT_STRETCH = 1.75
 CROWDED_HEARTBEAT_TIMEOUT_PART = 0.43
-# The rate limit of the whole swarm, and the sizes that count against it. Bytes cost far less
-# airtime than packets.
-NEWS_BYTES_PER_SECOND = 400_000
-FRAME_BYTES = 200
-CLAIM_BYTES = 10
-# Burst size of one robot: enough to broadcast a suspicion and then its outcome.
-BURST_BROADCASTS = 2
 
 
 def crowded_heartbeat_ns(config: ConsensusSettings) -> int:
@@ -100,8 +90,6 @@ class Overlay:
         self._searchers: dict[str, int] = {}
         self._search_until_ns = -1
         self._reported = False
-        self._size = len(config.robots)
-        self._paid_at_ns = 0
         # Start at a random value so that robots do not broadcast simultaneously.
         self._beats = nonce
 
@@ -123,7 +111,6 @@ class Overlay:
         if basis == self._basis or self.is_cut_off(now_ns):
             return
         self._basis = basis
-        self._size = max(len(self._config.robots), len(alive))
         self.scale = Scale.of(len(alive))
         self.large = self.scale >= Scale.MEDIUM
         self.is_crowded = self.scale is Scale.CROWDED
@@ -147,23 +134,14 @@ class Overlay:
         in_range = [robot for robot, _, _ in heard]
         return [robot for robot in self.ring if robot in in_range] or in_range
 
-    def is_throttled(self, now_ns: int) -> bool:
-        """Return whether this robot has used up its part of the rate limit."""
-        if self._paid_at_ns <= now_ns:
-            return False
-        burst_ns = self._duration_ns(BURST_BROADCASTS * self._size * FRAME_BYTES)
-        return self._paid_at_ns > now_ns + max(SECOND, burst_ns)
+    def start_heartbeat(
+        self, now_ns: int, *, may_gossip: Callable[[], bool]
+    ) -> tuple[bool, Reachability | None]:
+        """
+        Start a heartbeat; return whether to broadcast it, and any Reachability to attach.
 
-    def charge_gossip(self, to: Collection[str], claims: int, now_ns: int) -> None:
-        """Charge one gossip frame to the rate limit. An empty `to` means a broadcast."""
-        size = (len(to) or self._size) * (FRAME_BYTES + claims * CLAIM_BYTES)
-        self._paid_at_ns = max(self._paid_at_ns, now_ns) + self._duration_ns(size)
-
-    def _duration_ns(self, size: int) -> int:
-        return size * self._size * SECOND // NEWS_BYTES_PER_SECOND
-
-    def start_heartbeat(self, now_ns: int) -> tuple[bool, Reachability | None]:
-        """Start a heartbeat; return whether to broadcast it, and any Reachability to attach."""
+        :param may_gossip: charges an optional broadcast to the channel, or returns False.
+        """
         peers = self._peers
         timeout_ns = self._config.peer_timeout_ns
         self._searchers = {r: at for r, at in self._searchers.items() if now_ns - at <= timeout_ns}
@@ -179,9 +157,7 @@ class Overlay:
         reported = self._reported
         paused_ms = peers.pauses.take_untold_ns() // MILLISECOND
         self._reported = searching or isolated or bool(paused_ms)
-        to_all = self._beats % every == 0 and not self.is_throttled(now_ns)
-        if to_all:
-            self.charge_gossip((), 0, now_ns)
+        to_all = self._beats % every == 0 and may_gossip()
         to_all |= self.large and not self.audience
         if not (reported or self._reported):
             return to_all, None

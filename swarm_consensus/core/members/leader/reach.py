@@ -172,8 +172,7 @@ class LeaderReachability:
     def _unreachable_followers(self) -> list[str]:
         """Return the live robots that do not reply to this leader."""
         silent_ticks = self._silent_ticks
-        sender = self._sender
-        if sender.overlay.is_crowded and sender.links.repair.suspended_ns(self._now_ns):
+        if self._sender.channel.hides_peers(self._now_ns):
             silent_ticks *= CONGESTED_SILENCE_FACTOR
         silent = self._raft.tracker.silent_followers(silent_ticks)
         alive = self._members.alive(self._now_ns) if silent else ()

@@ -43,6 +43,8 @@ CROWDED_SILENCE_PERCENT = 90
 CONGESTED_STRETCH = 2
 # Maximum number of silent robots probed by one message.
 TARGETS = 8
+# Typical size of one claim in a gossip message.
+CLAIM_BYTES = 25
 GOSSIP_NS = SECOND // 10
 RECONNECT_NS = 5 * SECOND
 
@@ -218,10 +220,10 @@ class MembershipService:
         voters = sender.links.voters
         silence_ticks = 0
         if overlay.is_crowded:
-            is_congested = bool(sender.links.repair.suspended_ns(now_ns))
-            silence_ticks = self._crowded_silence_ticks * (CONGESTED_STRETCH if is_congested else 1)
+            stretch = CONGESTED_STRETCH if sender.channel.hides_peers(now_ns) else 1
+            silence_ticks = self._crowded_silence_ticks * stretch
         self._swim.set_neighbours(watched, overlay.audience, voters, silence_ticks)
-        self._swim.throttled = overlay.is_throttled(now_ns)
+        self._swim.throttled = not sender.channel.gossip.is_open(now_ns)
         # An update is broadcast. If all robots relayed it at once, it would cost ten times as much.
         self._swim.piggybacks = overlay.is_crowded and overlay.gathers
         if self._swim.piggybacks and not sender.waits_for_heartbeat(MemberGossip):
@@ -236,7 +238,8 @@ class MembershipService:
         for send in effects.send:
             sender.offer(send.message, send.to)
             if isinstance(send.message, MemberGossip):
-                overlay.charge_gossip(send.to, len(send.message.claims), now_ns)
+                size = CLAIM_BYTES * len(send.message.claims)
+                sender.channel.charge_gossip(send.to, size, now_ns)
         for event in effects.events:
             self._report_event(event, outputs)
             if event.news is News.FORGOTTEN:

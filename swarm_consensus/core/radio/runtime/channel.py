@@ -14,10 +14,17 @@ probe proves nothing: Wi-Fi that is full delays packets, and Wi-Fi that is noisy
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from enum import IntEnum, auto
+import sys
 
-from swarm_consensus.core.base.airtime import BYTE_NS, PACKET_NS, heartbeats_share, room_factor
+from swarm_consensus.core.base.airtime import (
+    BYTE_NS,
+    PACKET_NS,
+    airtime_ns,
+    heartbeats_share,
+    room_factor,
+)
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.members.overlay import Overlay
 from swarm_consensus.core.radio.link_meter import DelayProbe
@@ -84,6 +91,8 @@ SPEED_MAX = 100.0
 CHECK_NS = SECOND
 # This many probes in a row without a reply count as a long queue.
 UNANSWERED_MAX = 4
+# A robot can save up enough airtime to broadcast a suspicion and then its outcome.
+GOSSIP_BROADCASTS = 2
 
 
 class RadioChannel:
@@ -94,6 +103,7 @@ class RadioChannel:
     :ivar speed: how much faster than the reference the channel is taken to be.
     :ivar due_ns: when a user of an allowance should next call `step`.
     :ivar robots: the number of robots that share it.
+    :ivar gossip: the limit of membership gossip; see `charge_gossip`.
     :ivar needs_repairs: whether waiting repairs are a reason to gain speed; set by the caller.
     """
 
@@ -119,6 +129,9 @@ class RadioChannel:
         self.robots = overlay.channel_robots
         self.allowances = {use: AirtimeAllowance(SHARES[use], now_ns) for use in ChannelUse}
         self.allowances[ChannelUse.AGREED].burst_ns = BURST_NS_MIN
+        self.gossip = AirtimeAllowance(1.0, now_ns)
+        # A robot starts with full savings, to announce itself.
+        self.gossip.opens_ns = -sys.maxsize
         self._usages = dict.fromkeys(ChannelUse, 0.0)
         self._period_began_ns = now_ns
         # The airtime of all frames until then.
@@ -146,6 +159,24 @@ class RadioChannel:
         if period_ns >= PERIOD_NS_MIN and period_ns >= robots * NS_PER_ROBOT:
             self._period_began_ns = now_ns
             self._end_period(period_ns, now_ns)
+
+    def charge_gossip(self, to: Collection[str], payload_bytes: int, now_ns: int) -> None:
+        """
+        Charge membership gossip; an empty `to` means a broadcast.
+
+        Gossip counts as OTHER, and does not yield to the paced uses, since a late refutation is a
+        false death. But congestion causes suspicions, so all robots' gossip is limited to the room
+        that the heartbeats leave.
+        """
+        robots = self._overlay.channel_robots
+        rate = (1.0 - heartbeats_share(robots)) / robots
+        self.gossip.set_rate(rate, now_ns)
+        self.gossip.burst_ns = max(SECOND, int(GOSSIP_BROADCASTS * airtime_ns(0, robots) / rate))
+        self.gossip.spend(airtime_ns(payload_bytes, len(to) or robots), now_ns)
+
+    def hides_peers(self, now_ns: int) -> bool:
+        """Return whether congestion can make a live robot silent for longer than its timeouts."""
+        return self._overlay.is_crowded and bool(self._repair.suspended_ns(now_ns))
 
     def _end_period(self, period_ns: int, now_ns: int) -> None:
         usages = {use: each.take_usage(period_ns, now_ns) for use, each in self.allowances.items()}

@@ -339,7 +339,7 @@ class Sender:
         self.channel.queue.is_crowded = overlay.is_crowded
         # Among many robots some item is always on its way, which neighbours mistake for a loss.
         self.channel.needs_repairs = not overlay.audience or self.links.is_very_lossy
-        to_all, reachability = overlay.start_heartbeat(self.now_ns)
+        to_all, reachability = overlay.start_heartbeat(self.now_ns, may_gossip=self._may_gossip)
         if to_all or self._peers.name_claim.must_broadcast:
             self._peers.name_claim.must_broadcast = False
             self.offer(presence)
@@ -357,6 +357,12 @@ class Sender:
                 self.offer(reachability, tuple(sorted(voters)))
         for message in filter(None, (reachability, *waiting.values())):
             self.offer(message, audience, in_class=TrafficClass.ELECTION)
+
+    def _may_gossip(self) -> bool:
+        """Charge a broadcast to the limit of membership gossip, unless that is used up."""
+        if is_open := self.channel.gossip.is_open(self.now_ns):
+            self.channel.charge_gossip((), 0, self.now_ns)
+        return is_open
 
     def _listener_count(self) -> int:
         return len(self._peers.alive(self.now_ns)) - 1

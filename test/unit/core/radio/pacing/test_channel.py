@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from swarm_consensus.core.base.airtime import heartbeats_share
+from swarm_consensus.core.base.airtime import airtime_ns, heartbeats_share
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.radio.link_meter import DelayProbe
 from swarm_consensus.core.radio.pacing.queue import QueueEstimate
@@ -95,3 +95,15 @@ def test_speed_rises_only_under_load_and_never_for_details():
     assert loaded.run([ChannelUse.BELIEFS], [300] * 30) == SPEED_MAX
     assert loaded.share(ChannelUse.DETAILS) == details
     assert loaded.run([], [1] * 30) == pytest.approx(1.0)
+
+
+@pytest.mark.parametrize('robots', [3, 20, 100])
+def test_membership_gossip_of_all_robots_fits_beside_the_heartbeats(robots):
+    channel, sent_at_ns = LoadedChannel(robots).channel, []
+    for now_ns in range(0, 600 * SECOND, 10 * MILLISECOND):
+        while channel.gossip.is_open(now_ns):
+            channel.charge_gossip((), 100, now_ns)
+            sent_at_ns.append(now_ns)
+    assert sent_at_ns[:2] == [0, 0]
+    share = robots * len(sent_at_ns) * airtime_ns(100, robots) / (600 * SECOND)
+    assert share == pytest.approx(1.0 - heartbeats_share(robots), rel=0.05)
