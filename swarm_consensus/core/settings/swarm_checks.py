@@ -264,6 +264,7 @@ def _check_numbers(draft: SwarmDraft) -> Iterator[Problem]:
             problem = kind_problem(
                 labels=given.labels,
                 has_numbers=bool(given.numbers),
+                level=Level[given.level.upper()],
                 fusion=given.fusion,
                 gossip=Gossip(given.gossip),
             )

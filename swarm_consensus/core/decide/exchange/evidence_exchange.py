@@ -30,6 +30,7 @@ from swarm_consensus.core.decide.exchange.evidence_items import (
     ItemSigner,
     ZoneEvidence,
     item_of,
+    table_row_of,
 )
 from swarm_consensus.core.decide.exchange.evidence_receivers import EvidenceReceivers
 from swarm_consensus.core.decide.exchange.evidence_routes import EvidenceRoutes
@@ -45,7 +46,6 @@ from swarm_consensus.core.decide.exchange.own_items import OwnItems
 from swarm_consensus.core.decide.exchange.pace import EvidencePace
 from swarm_consensus.core.decide.exchange.present_robots import PresentRobots
 from swarm_consensus.core.decide.exchange.support_reports import SupportReports
-from swarm_consensus.core.decide.fusion.summary import summary_bounds
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.protocol.messages import (
     BODY_BYTES_MAX,
@@ -62,7 +62,6 @@ from swarm_consensus.core.decide.protocol.messages import (
 )
 from swarm_consensus.core.decide.protocol.relay import KNOWN, REFUSED, Relay
 from swarm_consensus.core.decide.protocol.relay_records import FOR_EVER, RelayConfig
-from swarm_consensus.core.decide.values.rule_names import POOLS
 from swarm_consensus.core.decide.values.types import EvidenceResult, Gossip, RobotEvidence
 from swarm_consensus.core.decide.values.zones import seen_log_likelihood
 from swarm_consensus.core.health.finding import Finding
@@ -291,11 +290,10 @@ class EvidenceExchange(Feature):
         elif isinstance(body, ZoneEvidence):
             cells = body.cells
             log_likelihood = seen_log_likelihood(cells)
+        elif policy is not None:
+            log_likelihood, bounds = table_row_of(body.summary, policy)
         else:
-            if policy is not None and policy.labels and policy.fusion in POOLS:
-                bounds = summary_bounds(body.summary, len(policy.labels))
-            # Without numbers, the evidence is rejected as invalid.
-            log_likelihood = () if bounds is None else bounds.estimate()
+            log_likelihood = ()
         evidence = RobotEvidence(
             robot=item.origin,
             incarnation=item.incarnation,

@@ -12,8 +12,10 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decide.fusion.summary import BeliefSummary
+from swarm_consensus.core.decide.fusion.summary import BeliefBounds, BeliefSummary, summary_bounds
+from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.protocol.messages import RelayItem
+from swarm_consensus.core.decide.values.rule_names import POOLS
 from swarm_consensus.core.decide.values.types import RobotEvidence
 from swarm_consensus.core.decide.values.zones import CELLS_MAX
 from swarm_consensus.core.loop.interface.core import Core
@@ -77,6 +79,22 @@ def item_of(evidence: RobotEvidence, summary: BeliefSummary | None = None) -> Re
         evidence.subject,
         BODIES.encode(body),
     )
+
+
+def table_row_of(
+    summary: BeliefSummary, policy: Policy
+) -> tuple[tuple[float, ...], BeliefBounds | None]:
+    """
+    Return the log-likelihoods that a table holds for a summary, and its bounds for a pool.
+
+    An invalid summary has no log-likelihoods, so the table rejects it.
+    """
+    bounds = summary_bounds(summary, len(policy.labels))
+    if bounds is None:
+        return (), None
+    if policy.fusion in POOLS:
+        return bounds.estimate(), bounds
+    return bounds.cautious_estimate(), None
 
 
 class ItemSigner:

@@ -24,6 +24,7 @@ from swarm_consensus.core.base.airtime import PAYLOAD_BYTES
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.exchange.evidence_items import table_row_of
 from swarm_consensus.core.decide.fusion.rules import Floats, design_effect, normalise
 from swarm_consensus.core.decide.fusion.shortlist import CONFIDENCE_TOLERANCE, NARROW, Shortlist
 from swarm_consensus.core.decide.fusion.summary import (
@@ -31,7 +32,6 @@ from swarm_consensus.core.decide.fusion.summary import (
     WHOLE_LABELS_MAX,
     BeliefSummary,
     summarize,
-    summary_bounds,
 )
 from swarm_consensus.core.decide.fusion.table import HeldBelief
 from swarm_consensus.core.decide.policy.policy import Policy
@@ -99,7 +99,11 @@ class OutgoingBelief:
 
 
 class _Form(Enum):
-    """How beliefs are sent. Except with ALWAYS_WHOLE, only those that are due or matter are."""
+    """
+    How beliefs are sent. Except with ALWAYS_WHOLE, only those that are due or matter are.
+
+    A whole belief that exceeds a packet is sent as the longest summary that fits.
+    """
 
     ALWAYS_WHOLE = auto()
     WHOLE = auto()
@@ -219,15 +223,22 @@ class OwnBeliefs:
             return
         room_bytes = PAYLOAD_BYTES - ITEM_BYTES - len(f'{subject}{self._config.robot}'.encode())
         form = self._choose_summary_or_whole(policy, room_bytes, now_ns, is_first=sent is None)
-        if form is _Form.ALWAYS_WHOLE:
-            self._store_and_send(stream, stream.newest, None, now_ns)
-            return
-        shortlist = self._shortlist(subject, now_ns) if _is_pooled(policy) else None
+        listed_max = max(2 * BEST_LABELS, room_bytes // LISTED_BYTES)
         candidate = stream.newest
         summary = None
+        if form is not _Form.SUMMARY and _exceeds_packet(policy, room_bytes):
+            if not stream.withheld:
+                return
+            summary = summarize(candidate.bounds, best=listed_max, wanted=())
+            # The robust estimate starts from this robot's row, which must therefore stay whole.
+            if policy.gossip is not Gossip.ROBUST:
+                candidate = _as_received(candidate, summary, policy)
+        if form is _Form.ALWAYS_WHOLE:
+            self._store_and_send(stream, candidate, summary, now_ns)
+            return
+        shortlist = self._shortlist(subject, now_ns) if _is_pooled(policy) else None
         lacks_detail = False
         if form is _Form.SUMMARY:
-            listed_max = max(2 * BEST_LABELS, room_bytes // LISTED_BYTES)
             detail = NARROW if shortlist is None else shortlist.required_summary_detail
             best = min(detail.own, len(policy.labels), listed_max // 2)
             wanted = [] if shortlist is None else list(shortlist.contenders[: listed_max - best])
@@ -237,8 +248,7 @@ class OwnBeliefs:
                 if not stream.withheld and not lacks_detail and is_exact[wanted].all():
                     return
             summary = summarize(candidate.bounds, best=best, wanted=wanted)
-            bounds = summary_bounds(summary, len(policy.labels))
-            candidate = HeldBelief(candidate.evidence, candidate.born_ns, bounds)
+            candidate = _as_received(candidate, summary, policy)
         if sent is None or lacks_detail or _matters(candidate, sent, shortlist, policy, now_ns):
             self._store_and_send(stream, candidate, summary, now_ns)
         elif stream.withheld and now_ns >= stream.renewal_ns:
@@ -262,13 +272,13 @@ class OwnBeliefs:
         ):
             return _Form.ALWAYS_WHOLE
         # Most final decisions are made from the first beliefs, and then have the exact confidence.
-        is_too_large = len(policy.labels) * NUMBER_BYTES > room_bytes
+        is_too_large = _exceeds_packet(policy, room_bytes)
         if has_summary and (policy.is_revisable or is_too_large or not is_first):
             return _Form.SUMMARY
         return _Form.ALWAYS_WHOLE if is_first else _Form.WHOLE
 
     def _any_voter_needs_whole_beliefs(self, own: Policy, now_ns: int) -> bool:
-        """Return whether a voter fuses a subject by a rule that cannot use summaries."""
+        """Return whether a voter fuses a subject by a rule that cannot use short summaries."""
         voters = self._coordinator.voters.electorate(own.level, now_ns)
         tally = voters.count_by_policy(own.name, own)
         return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)
@@ -285,8 +295,6 @@ class OwnBeliefs:
         age_ns = now_ns - belief.born_ns
         self._sequence += 1
         evidence = replace(belief.evidence, sequence=self._sequence, age_us=-(-age_ns // 1000))
-        if summary is not None:
-            evidence = replace(evidence, log_likelihood=belief.bounds.estimate())
         result = self._coordinator.add_evidence(evidence, now_ns, belief.known_bounds)
         policy = self._coordinator.policy(subject)
         if result is not EvidenceResult.ACCEPTED or policy is None:
@@ -321,6 +329,19 @@ def renewal_period_ns(robots: int, life_ns: int | None) -> int:
 
 def _is_pooled(policy: Policy) -> bool:
     return bool(policy.labels) and policy.fusion in POOLS and policy.gossip is Gossip.EXACT
+
+
+def _exceeds_packet(policy: Policy, room_bytes: int) -> bool:
+    """Return whether a whole belief would be too large; averaging never sends one."""
+    labels = len(policy.labels)
+    is_sent = policy.gossip is not Gossip.AVERAGING
+    return is_sent and labels > WHOLE_LABELS_MAX and labels * NUMBER_BYTES > room_bytes
+
+
+def _as_received(belief: HeldBelief, summary: BeliefSummary, policy: Policy) -> HeldBelief:
+    """Return a belief as the peers' tables hold its summary."""
+    row, bounds = table_row_of(summary, policy)
+    return HeldBelief(replace(belief.evidence, log_likelihood=row), belief.born_ns, bounds)
 
 
 def _is_detail(row: Floats, before: Floats) -> bool:

@@ -70,6 +70,17 @@ class BeliefBounds:
             row[~self.is_exact] = self.rest_norms[-1] - math.log(self._rest_count)
         return tuple(row.tolist())
 
+    def cautious_estimate(self) -> tuple[float, ...]:
+        """
+        Return log-likelihoods in which each label of the rest has the rest's root mean square.
+
+        The mean would hide strong rivals, and so overstate the confidence of a median.
+        """
+        row = self.upper.copy()
+        if self.rest_norms:
+            row[~self.is_exact] = self._rest_norm(2.0) - math.log(self._rest_count) / 2
+        return tuple(row.tolist())
+
     def norm_bound_excluding(self, labels: list[int], power: float) -> float:
         """Return an upper bound of the `power`-norm of all labels but these; one must remain."""
         counts = self.is_exact.copy()

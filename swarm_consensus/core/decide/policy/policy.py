@@ -31,6 +31,10 @@ CACHE_SIZE_MAX = 2048
 # the size of each number.
 EVIDENCE_BYTES = 2_200
 NUMBER_BYTES = 9
+# Ballots, sums and robust estimates have a number for each label, or two in a sum of `log_linear`.
+BALLOT_LABELS_MAX = 555
+SUM_NUMBERS_MAX = 1020
+ESTIMATE_LABELS_MAX = 1024
 
 
 @value
@@ -191,7 +195,9 @@ def quorum_of(rule: str, robots: int, fusion: str = '') -> int:
     return number
 
 
-def kind_problem(*, labels: Sequence[str], has_numbers: bool, fusion: str, gossip: Gossip) -> str:
+def kind_problem(
+    *, labels: Sequence[str], has_numbers: bool, level: Level, fusion: str, gossip: Gossip
+) -> str:
     """Return why keys of a subject do not suit its labels or numbers, or ''; it begins with one."""
     if has_numbers and labels:
         return 'numbers cannot be given together with `labels`; use two subjects'
@@ -201,6 +207,19 @@ def kind_problem(*, labels: Sequence[str], has_numbers: bool, fusion: str, gossi
         return f"gossip is '{gossip.value}', but `numbers` need `exact`; leave it out"
     if fusion == ANY and len(labels) != 2:
         return f"fusion is '{ANY}', which needs two labels, of which the second is the sighting"
+    if level is Level.AGREED:
+        setting, most = "level is 'agreed'", BALLOT_LABELS_MAX
+    elif gossip is Gossip.AVERAGING:
+        setting, most = "gossip is 'averaging'", SUM_NUMBERS_MAX // (1 + (fusion == 'log_linear'))
+    elif gossip is Gossip.ROBUST:
+        setting, most = "gossip is 'robust'", ESTIMATE_LABELS_MAX
+    else:
+        return ''
+    if len(labels) > most:
+        return (
+            f'{setting}, which takes at most {most} labels, and there are {len(labels)}; leave it '
+            'out, or group the labels with `select`'
+        )
     return ''
 
 

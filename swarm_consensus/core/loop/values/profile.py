@@ -97,6 +97,7 @@ def decoded(data: bytes) -> Profile:
         unsuited = kind_problem(
             labels=each.labels,
             has_numbers=bool(each.numbers),
+            level=each.level,
             fusion=each.fusion,
             gossip=each.gossip,
         )

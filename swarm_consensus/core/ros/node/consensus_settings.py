@@ -129,7 +129,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
     except ValueError as error:
         raise ValueError(f'{place}.{error}') from None
     if problem := kind_problem(
-        labels=labels, has_numbers=bool(numbers), fusion=given.fusion, gossip=gossip
+        labels=labels, has_numbers=bool(numbers), level=level, fusion=given.fusion, gossip=gossip
     ):
         raise ValueError(f'{place}.{problem}')
     if problem := zone_problem(given.zone, level=level, fusion=given.fusion, gossip=gossip):

@@ -9,10 +9,6 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.values.types import SUBJECT_CHARACTERS_MAX
-from swarm_consensus.features.agreed.runtime.outcomes import BALLOT_OVERHEAD_BYTES
-
-# Maximum size of the log-likelihoods in a ballot.
-LABELS_BYTES_MAX = BALLOT_OVERHEAD_BYTES // 2
 
 
 @value
@@ -95,6 +91,4 @@ def belief_problem(belief: BeliefSeen, policy: Policy) -> str:
         return 'WRONG_LABELS'
     if not policy.is_valid_row(belief.log_likelihood):
         return 'BAD_VALUES'
-    if len(belief.log_likelihood) * 9 > LABELS_BYTES_MAX:
-        return 'TOO_MANY_LABELS'
     return ''

@@ -17,7 +17,7 @@ from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcom
 
 # Maximum serialized size of an outcome, excluding the decided value.
 OUTCOME_OVERHEAD_BYTES = 12_000
-# Maximum size of a ballot, excluding the proposed value: enough for several hundred labels.
+# Maximum size of a ballot, excluding the proposed value: twice that of BALLOT_LABELS_MAX numbers.
 BALLOT_OVERHEAD_BYTES = 10_000
 # Request ids are limited because an outcome must list those of all robots.
 REQUEST_ID_BYTES_MAX = 100

@@ -2,6 +2,7 @@
 
 from random import Random
 
+import numpy as np
 import pytest
 from swarm_testing.finding_codes import produces
 from swarm_testing.seeds import rest_in_soak
@@ -13,6 +14,7 @@ from swarm_testing.wifi.workload import Workload
 from swarm_consensus.core.base.airtime import PAYLOAD_BYTES
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.exchange.evidence_items import ItemSigner
+from swarm_consensus.core.decide.fusion.rules import fuse
 from swarm_consensus.core.decide.protocol.messages import Items
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.loop.values.events import FlowNotification
@@ -20,7 +22,9 @@ from swarm_consensus.core.radio.runtime import channel
 from swarm_consensus.core.radio.runtime.channel import SHARES, ChannelUse
 from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
 from swarm_consensus.core.radio.wire.frame import SIGNATURE_BYTES
+from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.simulation.access_point import AccessPoint
+from swarm_consensus.simulation.cameras.answers import REPUBLISH_STEP
 from swarm_consensus.simulation.network import Faults
 
 STOP_MS_MAX = 250
@@ -104,8 +108,17 @@ def test_noisy_subject_slows_only_itself_and_is_named():
 
 
 @pytest.mark.parametrize('subject', ['door', 'door/' + 'ä' * 200])
-@pytest.mark.parametrize('is_final', [False, True])
-def test_belief_among_many_labels_fits_into_a_packet(subject, is_final, monkeypatch):
+@pytest.mark.parametrize(
+    'keys',
+    [
+        'level: committed',
+        'revise: never',
+        'fusion: median',
+        'level: fused, gossip: robust',
+        'level: agreed, fusion: median',
+    ],
+)
+def test_belief_among_many_labels_fits_into_a_packet(subject, keys, monkeypatch):
     sizes = []
     sign = ItemSigner.sign
 
@@ -114,16 +127,55 @@ def test_belief_among_many_labels_fits_into_a_packet(subject, is_final, monkeypa
         return sign(self, item)
 
     monkeypatch.setattr(ItemSigner, 'sign', measured)
-    labels = ', '.join(f'label_{number}' for number in range(1000))
-    site = Site('revise: never' if is_final else 'level: committed', robots=5, labels=labels)
+    count = 500 if 'agreed' in keys else 1000
+    labels = ', '.join(f'label_{number}' for number in range(count))
+    site = Site(keys, robots=5, labels=labels)
     random = Random(1)
     for _ in range(3):
         for place, robot in enumerate(site.robots):
-            scores = [random.gauss(0, 1) for _ in range(1000)]
-            scores[999 - (place < 2)] = 12.0
+            scores = [random.gauss(0, 1) for _ in range(count)]
+            scores[count - 1 - (place < 2)] = 12.0
             site.believe(robot, tuple(scores), subject)
         site.run(0.3)
     assert PAYLOAD_BYTES // 2 < max(sizes) <= PAYLOAD_BYTES
+
+
+def test_median_of_summaries_is_not_surer_than_that_of_whole_beliefs():
+    labels = ', '.join(f'label_{number}' for number in range(1000))
+    site = Site('level: fused, fusion: median, confidence: 0.5', robots=5, labels=labels)
+    random = np.random.default_rng(1)
+    for spread in (0.5, 1.5, 2.5):
+        scene = random.normal(0, spread, 1000)
+        scene[7] = scene.max() + 6
+        rows = scene + random.normal(0, 1, (5, 1000))
+        for robot, row in zip(site.robots, rows, strict=True):
+            site.believe(robot, tuple(row.tolist()), 'door')
+        site.run(2.0)
+        whole = fuse('median', rows, np.ones(5))[7]
+        for robot in site.robots:
+            answer = site.swarm.decisions(robot)[-1]
+            assert answer.choice == 'label_7'
+            assert whole - 0.06 <= answer.confidence <= whole + REPUBLISH_STEP
+
+
+@pytest.mark.parametrize(
+    ('keys', 'most'),
+    [
+        ('level: agreed', 555),
+        ('level: fused, gossip: averaging', 510),
+        ('level: fused, gossip: averaging, fusion: linear', 1020),
+        ('level: fused, gossip: robust', 1024),
+    ],
+)
+def test_most_labels_that_a_file_may_have_are_decided(keys, most):
+    labels = [f'label_{number}' for number in range(most + 1)]
+    with pytest.raises(SwarmFileError, match=f'takes at most {most} labels'):
+        Site(keys, robots=5, labels=', '.join(labels))
+    site = Site(f'{keys}, evidence_age_max: 30', robots=5, labels=', '.join(labels[:most]))
+    for robot in site.robots:
+        site.believe(robot, (20.0, *[0.0] * (most - 1)), 'door')
+    site.swarm.run_until(lambda: site.swarm.decisions(site.robots[0]), 20)
+    assert site.swarm.decisions(site.robots[0])[0].choice == 'label_0'
 
 
 def test_belief_that_waited_arrives_with_its_true_age(monkeypatch):
