@@ -5,3 +5,4 @@ string reason               # why it is held; empty: it may move
 string[] stops              # active stops, such as robot_1:1700000000000#1
 uint64 incarnation          # boot number of the robot
 uint64 hold                 # number of times the robot was ordered to stop in this boot
+uint8 motion                # the robot's own state, as in RobotMotion; RELEASED without a stop

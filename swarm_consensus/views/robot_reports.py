@@ -18,6 +18,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.nodes import silent_node_finding, status_findings
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import shown_capabilities
+from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.views.detectors import DETECTION, OK, SILENT_S, WARN
 from swarm_consensus.views.values import DutyRow, WorkerDuty
 
@@ -108,6 +109,8 @@ class _Reports:
     condition_s: float = -math.inf
     stops: tuple[str, ...] = ()
     hold: str = ''
+    motion: Motion | None = None
+    has_gate: bool = False
     version: str = ''
     stamps: deque[tuple[float, float]] = field(default_factory=lambda: deque(maxlen=STAMPS_KEPT))
     warnings: dict[tuple[str, str], _Warning] = field(default_factory=dict)
@@ -206,6 +209,12 @@ class RobotReports:
         reports = self._of(namespace)
         reports.stops, reports.hold = tuple(stops), reason
 
+    def add_motion(self, namespace: str, motion: int, *, has_gate: bool) -> None:
+        """Add the motion in a message of the topic `stop_state`; an invalid one is unknown."""
+        reports = self._of(namespace)
+        reports.motion = next((each for each in Motion if each == motion), None)
+        reports.has_gate = has_gate
+
     def add_consensus(
         self, node: str, version: str, findings: Iterable[Finding], stamp_s: float, now_s: float
     ) -> None:
@@ -280,6 +289,7 @@ class RobotReports:
             told = reports.condition
             battery = row.battery if told.battery is None else told.battery
             row = replace(row, battery=battery, code=told.code, reason=told.reason)
+        row = replace(row, motion=reports.motion, has_gate=reports.has_gate)
         return replace(row, worker=worker, stops=reports.stops, hold=reports.hold)
 
     def findings(self, namespace: str, now_s: float) -> list[Finding]:

@@ -11,6 +11,7 @@ from swarm_consensus.core.decide.values.estimates import NumberEstimate, parse_e
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.views.detectors import DetectorRow
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.right_of_way import RightOfWayView
@@ -389,6 +390,8 @@ class DutyRow:
 
     :param stops: the stops that hold on it.
     :param hold: why it must not move; '' if it may.
+    :param motion: its motion state; None if it is not reported.
+    :param has_gate: whether a velocity_gate reports to it.
     :param task: the task that nav_worker carries out.
     :param refusal: why nav_worker takes no tasks.
     :param overdue: why nav_worker keeps a task that it should have given up.
@@ -407,6 +410,8 @@ class DutyRow:
     code: str = ''
     reason: str = ''
     charging: tuple[str, str] = ('', '')
+    motion: Motion | None = None
+    has_gate: bool = False
 
 
 @value

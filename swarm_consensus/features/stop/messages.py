@@ -118,3 +118,4 @@ class StopNotification(FeatureOutput):
     order: GateOrder
     stops: tuple[Stop, ...]
     reason: str
+    motion: Motion

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from swarm_consensus.views.console.panel import Collections
+from swarm_consensus.views.evidence.doubts import answer_doubts
 from swarm_consensus.views.values import SwarmView
 
 SUMMARY_FIELDS = (
@@ -21,7 +22,9 @@ def consensus_collections(view: SwarmView) -> Collections:
         for subject in view.subjects
     )
     view = replace(view, subjects=subjects)
+    summary = {name: getattr(view, name) for name in SUMMARY_FIELDS}
+    summary['doubts'] = [(name, doubt) for name, doubt in answer_doubts(view).items() if doubt]
     return {
-        'summary': {'': {name: getattr(view, name) for name in SUMMARY_FIELDS}},
+        'summary': {'': summary},
         **{name: {str(at): item for at, item in enumerate(getattr(view, name))} for name in LISTS},
     }

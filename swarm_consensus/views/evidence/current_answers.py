@@ -2,26 +2,21 @@
 
 from __future__ import annotations
 
+from swarm_consensus.views.evidence.doubts import answer_doubts
 from swarm_consensus.views.evidence.lists import Row, answer_row, current_beliefs
 from swarm_consensus.views.values import SubjectView, SwarmView
-
-# An answer whose evidence is older than this is shown as last known.
-EVIDENCE_CURRENT_S = 10.0
-AGE_UNKNOWN = 'age unknown'
 
 
 def current_answers(view: SwarmView, count: int) -> Row:
     """Return the first `count` subjects, their total number, and the detectors."""
-    heard = {row.robot for row in view.robots if row.heard}
-    with_quorum = {row.robot for row in view.robots if row.has_quorum}
+    doubts = answer_doubts(view)
     subjects = list(view.subjects)
     if len(subjects) > count:
         # Disagreement must not be cut off. A complete list keeps its order, so that cards stay put.
         subjects.sort(key=lambda x: (x.at_one, not any(belief.apart for belief in x.beliefs)))
     rows = [
-        answer_row(subject, view, heard)
+        answer_row(subject, view, doubts[subject.subject])
         | {
-            'doubt': answer_doubt(subject, heard, with_quorum),
             'known_s': _known_since_s(subject, view),
             'sightings': current_beliefs(subject)['beliefs'],
             'unseen': subject.zone.unseen_text if subject.zone else None,
@@ -29,24 +24,6 @@ def current_answers(view: SwarmView, count: int) -> Row:
         for subject in subjects[:count]
     ]
     return {'subjects': rows, 'total': len(subjects), 'detectors': view.detectors}
-
-
-def answer_doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
-    """Return why the answer may be outdated; '' if it is current, or if there is none."""
-    answer = subject.answer
-    if answer is None:
-        return ''
-    if answer.expired:
-        return 'expired'
-    if answer.robot not in heard:
-        return 'robot not heard'
-    if answer.level != 'fused' and answer.robot not in with_quorum:
-        return 'no quorum'
-    if answer.proposed:
-        return ''
-    if answer.oldest_age_s is None:
-        return AGE_UNKNOWN
-    return 'no recent evidence' if answer.oldest_age_s > EVIDENCE_CURRENT_S else ''
 
 
 def _known_since_s(subject: SubjectView, view: SwarmView) -> float | None:

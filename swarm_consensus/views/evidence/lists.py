@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
+from swarm_consensus.views.evidence.doubts import answer_doubts
 from swarm_consensus.views.evidence.explanation import names_text, support_text
 from swarm_consensus.views.evidence.ids import answer_id, decision_id
 from swarm_consensus.views.numbers import INTERVAL
@@ -36,11 +37,13 @@ def decision_lists(view: SwarmView, search: str, count: int) -> dict[str, Row]:
         rows = [row(each) for each in found[:count]]
         return {'rows': rows, 'matching': len(found), 'total': len(items)}
 
-    heard = {row.robot for row in view.robots if row.heard}
+    doubts = answer_doubts(view)
     # Disagreement must not be cut off.
     subjects = sorted(view.subjects, key=lambda each: each.at_one)
     return {
-        'answers': listed(subjects, _answer_texts, lambda each: answer_row(each, view, heard)),
+        'answers': listed(
+            subjects, _answer_texts, lambda x: answer_row(x, view, doubts[x.subject])
+        ),
         'decisions': listed(view.decisions[::-1], _decision_texts, _decision),
         'objects': listed(view.objects, lambda x: (x.id, x.label, *x.voters), _object),
     }
@@ -80,11 +83,12 @@ def _sure(answer: DecisionLine | RobotDecision) -> str:
     return format_confidence_percent(answer.confidence) if has_beliefs else 'proposed'
 
 
-def answer_row(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
-    """Return the answer on a subject; `heard` are the robots with a fresh status."""
+def answer_row(subject: SubjectView, view: SwarmView, doubt: str) -> Row:
+    """Return the answer on a subject; `doubt` says why it may be outdated."""
     row: Row = {
         'subject': subject.subject,
         'id': answer_id(subject, view.decisions),
+        'doubt': doubt,
         'at_one': subject.at_one,
         'beliefs': bool(subject.beliefs),
     }
@@ -96,7 +100,6 @@ def answer_row(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
             'evidence': support_text(answer),
             'status': answer.status,
             'level': answer.level,
-            'stale': answer.robot not in heard,
         }
     return row
 

@@ -423,6 +423,8 @@ class SwarmObserver:
     def _on_stop(self, sender: RobotNode, message: StopState) -> None:
         with self._lock:
             self._reports.add_hold(sender.namespace, message.stops, message.reason)
+            has_gate = message.incarnation != 0
+            self._reports.add_motion(sender.namespace, message.motion, has_gate=has_gate)
 
     def _on_odom(self, sender: RobotNode, message: Odometry) -> None:
         place = _place(message.pose.pose.position)

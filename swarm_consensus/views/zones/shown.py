@@ -13,7 +13,7 @@ from swarm_consensus.core.base.geometry.polygons import depth_inside
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
-from swarm_consensus.views.evidence.current_answers import AGE_UNKNOWN, answer_doubt
+from swarm_consensus.views.evidence.doubts import AGE_UNKNOWN, answer_doubt
 from swarm_consensus.views.values import SubjectView, SwarmView
 from swarm_consensus.views.zones.state import ZoneState
 

@@ -75,7 +75,8 @@ def test_stop_and_release_work_on_every_page_of_a_phone(console: Console) -> Non
         page.fill('#token', console.served.token)
         page.click('#stop')
         # The robots have no gates, so it is unknown whether they are at rest.
-        page.wait_for_selector('#motion:has-text("Not all at rest"):has-text("robot_1 UNKNOWN")')
+        page.wait_for_selector('#motion:has-text("Not all at rest"):has-text("robot_1")')
+        page.wait_for_selector('#motion:has-text("UNKNOWN (it runs no velocity_gate)")')
         page.wait_for_selector('#headline:has-text("a stop is in force")')
         keep_screenshot(page, 'dashboard_stop_phone')
         assert_accessible(page)

@@ -25,6 +25,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.fleet.controls.listing import FleetListing, RobotSummary, TaskOutlook
+from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.live.access import Access
@@ -353,7 +354,8 @@ def test_header_and_three_banners_take_at_most_a_third_of_a_phone(fleet: Snapsho
             assert page.evaluate('document.documentElement.scrollWidth') == width
             # Only on a phone that lies on its side does the last banner need scrolling.
             last = ['#unpark'] if height > width else []
-            for selector in ['#stop', '#stop-note', '#outage', '#motion .chip', '#release', *last]:
+            result = '#motion .chip:text-is("Stop not confirmed")'
+            for selector in ['#stop', '#stop-note', '#outage', result, '#release', *last]:
                 assert is_reachable(page, selector), (selector, width)
         page.set_viewport_size(PHONE)
         assert_accessible(page)
@@ -364,3 +366,59 @@ def test_header_and_three_banners_take_at_most_a_third_of_a_phone(fleet: Snapsho
           const { scrollTop, clientHeight, scrollHeight } = document.getElementById('parked');
           return scrollTop > 0 && scrollTop + clientHeight >= scrollHeight - 1;
         }""")
+
+
+def with_robot(source: Snapshots, robot: str, **fields: Any) -> None:
+    rows = source.look().robots
+    source.change(robots=tuple(replace(x, **fields) if x.robot == robot else x for x in rows))
+
+
+def test_stop_bar_follows_the_robots_also_in_a_page_that_did_not_stop_them(source) -> None:
+    resting = DutyRow(stops=(STOP,), motion=Motion.AT_REST, has_gate=True)
+    duties = dict.fromkeys(ROBOTS, resting)
+    source.change(stops=(STOP,), duties=duties)
+    with console_page(source.url, '', TOKEN) as page:
+        page.wait_for_selector('#motion .good:text-is("All robots at rest")')
+        with_robot(source, 'robot_3', heard=False)
+        page.wait_for_selector('#motion:has-text("Not all at rest"):has-text("robot_3 NOT HEARD")')
+        assert page.locator('#motion .good').count() == 0
+        unknown = replace(resting, motion=Motion.UNKNOWN)
+        others = {
+            'robot_4': unknown,
+            'robot_5': replace(unknown, has_gate=False),
+            'robot_6': DutyRow(motion=Motion.RELEASED),
+        }
+        source.change(duties=duties | others)
+        page.reload()
+        for text in (
+            'robot_4 UNKNOWN (its velocity_gate lacks usable odometry',
+            'robot_5 UNKNOWN (it runs no velocity_gate)',
+            'robot_6 NOT STOPPED',
+        ):
+            page.wait_for_selector(f'#motion:has-text("{text}")')
+        keep_screenshot(page, 'first_screen_stop_bar')
+        source.change(stops=())
+        page.wait_for_selector('#stopping', state='hidden')
+
+
+def test_no_screen_hides_a_robot_or_shows_an_old_answer_as_current(source) -> None:
+    source.change(subjects=(subject('door'),))
+    with console_page(source.url, 'answers') as page:
+        page.wait_for_selector('#headline.good:has-text("20 of 20 robots online")')
+        page.wait_for_selector('.answer-card b:text-is("cat")')
+
+        with_robot(source, 'robot_2', apart=('door',))
+        page.wait_for_selector('#robots [data-key=robot_2]:has-text("disagrees on door")')
+        page.wait_for_selector('#headline.warn')
+        with_robot(source, 'robot_2', apart=(), heard=False, state='left')
+        page.wait_for_selector('#robots [data-key=robot_2]:has-text("shut down")')
+        page.wait_for_selector('#headline.warn:has-text("19 of 20 robots online")')
+
+        with_robot(source, 'robot_1', has_quorum=False)
+        for route, selector in (
+            ('decisions', '.evidence-answers tr:has-text("Last known: cat")'),
+            ('consensus', '.subject h3:has-text("door: last known cat")'),
+            ('answers', '.answer-card:has-text("Last known: cat")'),
+        ):
+            page.goto(f'{source.url}/#/{route}')
+            page.wait_for_selector(f'{selector}:has-text("no quorum")')

@@ -124,6 +124,7 @@ class StopServices(NodePart):
                 stops=[stop.name for stop in output.stops],
                 incarnation=output.order.incarnation,
                 hold=output.order.hold,
+                motion=int(output.motion),
             )
         )
 

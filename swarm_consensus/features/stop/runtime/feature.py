@@ -491,7 +491,7 @@ class StopFeature(Feature):
         # open on this stale order.
         incarnation = self._incarnation if fleet.has_live_gate else 0
         order = GateOrder(hold is not None, incarnation, fleet.hold_number)
-        notification = StopNotification(order, fleet.stops, reason)
+        notification = StopNotification(order, fleet.stops, reason, fleet.motion)
         if notification != self._last_notification:
             self._interlock.stop_names = tuple(stop.name for stop in fleet.stops)
             self._last_notification = notification

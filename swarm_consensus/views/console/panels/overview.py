@@ -8,6 +8,7 @@ from itertools import islice
 from swarm_consensus.views.console.panel import Collections, Panel
 from swarm_consensus.views.evidence.ids import decision_id
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
+from swarm_consensus.views.motion import not_at_rest
 from swarm_consensus.views.text import network
 from swarm_consensus.views.values import DecisionLine, RobotRow, SwarmView, TaskLine, WorkerDuty
 
@@ -49,6 +50,7 @@ class OverviewPanel(Panel):
             'has_quorum': view.has_quorum,
             'quorum_size': view.quorum_size,
             'stops': view.stops,
+            'not_at_rest': not_at_rest(view),
             'has_workers': any(x.worker is not WorkerDuty.NONE for x in view.duties.values()),
             'notices': notices,
             'network': network(view),

@@ -129,15 +129,17 @@ function supportText({ proposed, oldest_age_s: age }) {
   return age == null ? ', evidence of unknown age' : `, evidence ${grouped(Math.ceil(age))} s old`;
 }
 
-function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed }, fold) {
+function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed, doubt }, fold) {
+  const isOld = doubt && !answer.expired;
   const best = together.indexOf(Math.max(...together));
   const bars = [...beliefs].sort((a, b) => b.apart - a.apart).map(beliefBar);
   if (!agreed) bars.unshift(...answers.map((one) => [one.robot, one.numbers?.length ? undefined : one.confidence, one.expired ? 'expired' : `answers ${one.choice}`]));
   const [shown, more] = fold(bars);
   return make('div', [
-    make('h3', [`${subject}: ${answer ? choiceText(answer) : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
+    make('h3', [`${subject}: ${isOld ? 'last known ' : ''}${answer ? choiceText(answer) : 'no answer'} `,
+      isOld && chip(doubt, 'unknown'), !agreed && chip('not all the same', 'bad')]),
     answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}${supportText(answer)}`),
-    answer && !answer.expired && answerBar(answer),
+    answer && !doubt && answerBar(answer),
     best >= 0 && bar('together', together[best], `${labels[best]} ${confidenceText(together[best])}`),
     shown.map((each) => bar(...each)),
     more,
@@ -254,6 +256,11 @@ page('consensus', 'Consensus', (element) => {
     traffic.show(view.robots.filter((robot) => robot.heard && robot.sends), 'With headers.');
   }
 
+  function showSubjects(view) {
+    const doubts = new Map(view.doubts);
+    subjects.show(view.subjects.map((each) => ({ ...each, doubt: doubts.get(each.subject) })));
+  }
+
   // How to draw each card, and the collections that it shows.
   const cards = [
     [graph.show, 'summary', 'robots', 'links'],
@@ -263,7 +270,7 @@ page('consensus', 'Consensus', (element) => {
     [(view) => links.show(view.link_rows), 'link_rows'],
     [showTraffic, 'summary', 'robots'],
     [(view) => log.show([...view.decisions].reverse()), 'decisions'],
-    [(view) => subjects.show(view.subjects), 'subjects'],
+    [showSubjects, 'summary', 'subjects'],
   ];
   const collections = new Map(LISTS.map((name) => [name, new Map()]));
   const due = new Set();

@@ -10,6 +10,11 @@ import { watch } from './store.js';
 const ROWS = 25;
 const CHECK_MS = 500;
 
+function answerCell({ id, expired, doubt, choice }) {
+  if (!id || expired) return make('span', expired ? 'expired' : 'no answer', 'muted');
+  return doubt ? make('span', `Last known: ${choice}`, 'stale') : make('b', choice);
+}
+
 const sections = [
   {
     name: 'answers',
@@ -18,12 +23,11 @@ const sections = [
     headings: ['Subject', 'Answer', 'Sure', 'Status', 'Evidence', 'Level', 'Now'],
     row: (each) => row(each.subject, [
       each.id ? link('decision', each.id, each.subject) : each.subject,
-      each.id && !each.expired ? make('b', each.choice) : make('span', each.expired ? 'expired' : 'no answer', 'muted'),
-      make('td', each.sure, 'nowrap'),
+      answerCell(each),
+      make('td', !each.doubt && each.sure, 'nowrap'),
       [
-        each.id && statusChip(each.status),
+        each.id && (each.doubt && !each.expired ? chip(each.doubt, 'unknown') : statusChip(each.status)),
         !each.at_one && [' ', chip('not all the same', 'bad')],
-        each.stale && [' ', chip('robot not heard', 'unknown')],
       ],
       make('td', each.evidence, 'nowrap'),
       each.level,

@@ -61,11 +61,13 @@ function headline(swarm, robots, found) {
 // Returns the tone and the words for a robot that is not well, or null.
 function trouble(robot) {
   if (isOff(robot)) return ['', 'out of service'];
+  if (!robot.heard && robot.state === 'left') return ['unknown', 'shut down'];
   if (!robot.heard) {
     return ['unknown', robot.silent_s == null ? 'not heard' : `not heard for ${duration(robot.silent_s)}`];
   }
   if (robot.problem) return ['bad', 'makes no progress'];
   if (robot.state === 'suspect') return ['warn', 'others lose contact'];
+  if (robot.apart.length) return ['warn', `disagrees on ${robot.apart[0]}${robot.apart.length > 1 ? ' and more' : ''}`];
   return null;
 }
 
@@ -193,8 +195,7 @@ function newestDecisions() {
 
 function draw() {
   const swarm = collection('swarm').get('') ?? {};
-  const robots = [...collection('robots').values()].filter((robot) => robot.heard || robot.state !== 'left' || isOff(robot))
-    .sort((a, b) => byName(a.robot, b.robot));
+  const robots = [...collection('robots').values()].sort((a, b) => byName(a.robot, b.robot));
   const found = problems(swarm);
   const [tone, sentence] = headline(swarm, robots, found);
   showConnection(swarm, robots);

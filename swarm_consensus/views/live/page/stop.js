@@ -1,4 +1,4 @@
-// The stop button, and the bar that shows the stops in force and the result of the last request.
+// The stop button, and the bar that shows the stops in force, the robots' motion and the state of a request.
 
 import { ApiError, access, change, mayChange, v1, watchAccess, whyReadOnly } from './api.js';
 import { byId, chip, update } from './elements.js';
@@ -10,9 +10,20 @@ const NOTE = byId('stop-note').textContent;
 
 // The stops that the user has seen. Only these are released, so a later stop still holds.
 let stops = [];
-// The state of the last request. `endsWith` is the event that makes it untrue: 'stop' or 'release'.
+// The state of the last request. With `endsWithStop`, the report of a new stop replaces it.
 let result = null;
 let requests = 0;
+
+// Returns the present motion of the robots during a stop, which is the same in every browser.
+function motion() {
+  if (!stops.length) return null;
+  if (!connected) return { tone: 'unknown', title: 'Motion unknown', text: 'No connection to the dashboard.' };
+  const moving = collection('swarm').get('').not_at_rest;
+  if (!moving.length) return { tone: 'good', title: 'All robots at rest', text: '' };
+  const groups = Map.groupBy(moving, ({ state, why }) => (why ? `${state} (${why})` : state));
+  const text = [...groups].map(([state, robots]) => `${robots.map(({ robot }) => robot).join(', ')} ${state}`).join('; ');
+  return { tone: 'bad', title: 'Not all at rest', text };
+}
 
 function draw() {
   const focused = byId('stopping').contains(document.activeElement) && document.activeElement;
@@ -21,7 +32,7 @@ function draw() {
   byId('stopping').hidden = !stops.length && !result;
   update(byId('stops'), stops.length > 0 && `${connected ? 'Stop in force' : 'Last known stop'}, ${stopOrigins(stops)}`);
   byId('stops').title = stops.join(', ');
-  update(byId('motion'), result && [chip(result.title, result.tone), ' ', prose(result.text)]);
+  update(byId('motion'), [result, motion()].map((each) => each && [chip(each.title, each.tone), ' ', prose(each.text), ' ']));
   byId('release').hidden = !stops.length;
   byId('release').disabled = access.read_only;
   byId('dismiss').hidden = stops.length > 0;
@@ -52,26 +63,23 @@ async function send(name, request, describe) {
   if (number === requests) report(outcome);
 }
 
-function describeStop({ at_rest: atRest, not_at_rest: moving, motion }) {
-  const time = `at ${clock(now())}`;
-  const states = moving.map((robot) => `${robot} ${motion[robot] ?? 'NOT HEARD'}`).join(', ');
-  return atRest
-    ? { tone: 'good', title: 'All robots at rest', text: time, endsWith: 'release' }
-    : { tone: 'bad', title: 'Not all at rest', text: `${time}: ${states}`, endsWith: 'release' };
+// The response is soon out of date, so it is shown only until the robots report its stop.
+function describeStop({ stops: made }) {
+  if (made.length && made.every((stop) => stops.includes(stop))) return null;
+  return { tone: 'unknown', title: 'Stop sent', text: `at ${clock(now())}; robots may still be moving.`, endsWithStop: true };
 }
 
 function release() {
   const origins = stopOrigins(stops);
   return send('Release', { path: v1('fleet/stop/release'), body: { stops, all: true } },
-    () => ({ tone: 'good', title: 'Released', text: `at ${clock(now())}: the stop ${origins}`, endsWith: 'stop' }));
+    () => ({ tone: 'good', title: 'Released', text: `at ${clock(now())}: the stop ${origins}`, endsWithStop: true }));
 }
 
 function followStops() {
   const before = stops;
   stops = collection('swarm').get('')?.stops ?? [];
   const added = stops.some((stop) => !before.includes(stop));
-  const ended = before.length > 0 && !stops.length;
-  if ((added && result?.endsWith === 'stop') || (ended && result?.endsWith === 'release')) result = null;
+  if (added && result?.endsWithStop) result = null;
   draw();
 }
 

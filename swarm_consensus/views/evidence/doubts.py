@@ -1,0 +1,34 @@
+"""Why an answer may be outdated. Every screen that shows a present answer asks this module."""
+
+from __future__ import annotations
+
+from swarm_consensus.views.values import SubjectView, SwarmView
+
+# An answer whose evidence is older than this is shown as last known.
+EVIDENCE_CURRENT_S = 10.0
+AGE_UNKNOWN = 'age unknown'
+
+
+def answer_doubts(view: SwarmView) -> dict[str, str]:
+    """Return the `answer_doubt` of each subject."""
+    heard = {row.robot for row in view.robots if row.heard}
+    with_quorum = {row.robot for row in view.robots if row.has_quorum}
+    return {each.subject: answer_doubt(each, heard, with_quorum) for each in view.subjects}
+
+
+def answer_doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
+    """Return why the answer may be outdated; '' if it is current, or if there is none."""
+    answer = subject.answer
+    if answer is None:
+        return ''
+    if answer.expired:
+        return 'expired'
+    if answer.robot not in heard:
+        return 'robot not heard'
+    if answer.level != 'fused' and answer.robot not in with_quorum:
+        return 'no quorum'
+    if answer.proposed:
+        return ''
+    if answer.oldest_age_s is None:
+        return AGE_UNKNOWN
+    return 'no recent evidence' if answer.oldest_age_s > EVIDENCE_CURRENT_S else ''
