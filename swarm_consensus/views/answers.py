@@ -34,7 +34,8 @@ class AnswerRead:
     """A read of a robot's answer; `known` is the answer that the view had at `begun_ns`."""
 
     robot: str
-    known: Decision
+    subject: str
+    known: Decision | None
     begun_ns: int
 
 
@@ -54,6 +55,8 @@ class SubjectAnswers:
         # Each robot's last answer since its last status; it may be the first of a new boot.
         self._recent: dict[str, Decision] = {}
         self._read_ns: int | None = None
+        # When a robot was last asked for an answer that the view lacks.
+        self._searched_ns: int | None = None
 
     def add(self, robot: str, decision: Decision) -> None:
         """Add an answer or an expiry; an answer older than the known one is ignored."""
@@ -90,7 +93,10 @@ class SubjectAnswers:
         """
         robot = self.foremost(heard)
         if robot not in heard:
-            return None
+            if not heard or believed_ns is None:
+                return None
+            # A topic keeps only its last messages, so a steady answer may never have arrived.
+            return now_ns if self._searched_ns is None else self._searched_ns + IDLE_NS
         answer = self._answers[robot]
         decision = answer.decision
         is_small = len(decision.value) <= READ_VALUE_BYTES_MAX
@@ -103,18 +109,23 @@ class SubjectAnswers:
         is_live = any(at is not None and self._read_ns - at < IDLE_NS for at in times_ns)
         return self._read_ns + (READ_PERIOD_NS if is_live or not answer.was_read else IDLE_NS)
 
-    def begin_read(self, heard: Collection[str], now_ns: int) -> AnswerRead:
-        """Return the read of the shown answer."""
-        self._read_ns = now_ns
+    def begin_read(self, subject: str, heard: Collection[str], now_ns: int) -> AnswerRead:
+        """Return the read of the shown answer, or of any robot's if no heard robot has one."""
         robot = self.foremost(heard)
-        return AnswerRead(robot, self._answers[robot].decision, now_ns)
+        if robot not in heard:
+            self._searched_ns = now_ns
+            return AnswerRead(min(heard), subject, None, now_ns)
+        self._read_ns = now_ns
+        return AnswerRead(robot, subject, self._answers[robot].decision, now_ns)
 
     def end_read(self, read: AnswerRead, found: Decision | None, applied_index: int) -> None:
         """Add the result of a read; `found` is None if the robot has no decision."""
         answer = self._answers.get(read.robot)
         if answer is None:
-            return
-        if answer.decision is read.known:
+            if read.known is not None or found is None:
+                return
+            self._store(read.robot, found)
+        elif answer.decision is read.known:
             if found is None:
                 self._forget(read.robot, applied_index)
                 return

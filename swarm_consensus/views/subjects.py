@@ -125,12 +125,12 @@ class SubjectViews:
             due_ns = told.answers.read_due_ns(heard, believed_ns, now_ns)
             if due_ns is not None and due_ns <= now_ns:
                 due.append((due_ns, subject))
-        chosen = [self._told[subject] for _, subject in sorted(due)[:count_max]]
-        return [told.answers.begin_read(heard, now_ns) for told in chosen]
+        chosen = [subject for _, subject in sorted(due)[:count_max]]
+        return [self._told[each].answers.begin_read(each, heard, now_ns) for each in chosen]
 
     def end_read(self, read: AnswerRead, found: Decision | None, applied_index: int) -> None:
         """Add the result of a read, and drop a subject of which nothing is left."""
-        subject = read.known.subject
+        subject = read.subject
         told = self._told.get(subject)
         if told is not None:
             told.answers.end_read(read, found, applied_index)

@@ -143,7 +143,7 @@ class SimulationSource:
                 continue
             request = DecisionReadRequest(
                 key=0,
-                subject=read.known.subject,
+                subject=read.subject,
                 from_index=1,
                 count_max=1,
                 linearizable=False,

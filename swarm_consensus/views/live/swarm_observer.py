@@ -368,7 +368,7 @@ class SwarmObserver:
         for read in reads:
             if (sender := senders.get(read.robot)) is not None:
                 receive = partial(self._on_answer, sender, read)
-                self._answers.read(sender.name, sender.namespace, read.known.subject, receive)
+                self._answers.read(sender.name, sender.namespace, read.subject, receive)
 
     def _on_answer(self, sender: RobotNode, read: AnswerRead, response: Read.Response) -> None:
         try:

@@ -57,6 +57,20 @@ def test_forgotten_instance_restarts_or_leaves_the_view(level):
     assert views.look(HEARD, 0) == ()
 
 
+@levels
+def test_answer_that_the_topic_no_longer_has_is_read(level):
+    views, answer = showing(), supported(level)
+    views.tell_belief('r1', answer.subject, ('open', 'closed'), 0, (0.0, -3.0), 0)
+    (read,) = views.begin_reads(HEARD, 0, 10)
+    views.end_read(read, None, 5)
+    assert views.look(HEARD, 0)[0].answer is None
+    assert not views.begin_reads(HEARD, 29 * SECOND, 10)
+    (read,) = views.begin_reads(HEARD, 30 * SECOND, 10)
+    views.end_read(read, answer, 5)
+    shown = views.look(HEARD, 30 * SECOND)[0].answer
+    assert (shown.choice, shown.oldest_age_s) == ('open', 0.5)
+
+
 def test_reads_are_bounded_and_reach_every_subject_with_evidence():
     doors = [supported(subject=f'door/{number}') for number in range(30)]
     views = showing(*doors, supported(subject='mode', voters=(), oldest_age_s=-1.0))

@@ -61,7 +61,7 @@ def reader_of(logs: Logs) -> EventLogReader:
 
 
 def view_of(*lines: DecisionLine, heard=ROBOTS, objects=()) -> Any:
-    robots = [SimpleNamespace(robot=name, heard=name in heard) for name in ROBOTS]
+    robots = [SimpleNamespace(robot=name, heard=name in heard, has_quorum=True) for name in ROBOTS]
     return SimpleNamespace(
         robots=robots, decisions=lines, to_ask=heard[0], subjects=(), objects=objects
     )

@@ -352,3 +352,17 @@ def test_stationary_member_keeps_its_grace_period_over_a_reboot() -> None:
     assert not fleet.may_start_mission_step()
     fleet.pass_time(config.grace_ticks)
     assert fleet.may_start_mission_step()
+
+
+def test_robot_publishes_its_motion_without_being_asked() -> None:
+    fleet = Fleet()
+
+    def motions() -> list[Motion]:
+        return [fleet.swarm.latest(robot, StopNotification).motion for robot in fleet.swarm.robots]
+
+    assert motions() == [Motion.RELEASED] * 3
+    fleet.ask('r1')
+    fleet.run(3.0)
+    assert motions() == [Motion.AT_REST] * 3
+    fleet.run(1.0, gates=lambda robot: robot != 'r2')
+    assert motions() == [Motion.AT_REST, Motion.UNKNOWN, Motion.AT_REST]
