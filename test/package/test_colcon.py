@@ -177,6 +177,7 @@ def test_ros2_run_executables_print_usage(
     assert 'usage' in sourced(workspace, f'{program} --help', environment).lower()
 
 
+@pytest.mark.soak
 def test_plain_colcon_test_passes_without_the_optional_extras(
     workspace: Path, environment: dict[str, str], tmp_path: Path
 ) -> None:

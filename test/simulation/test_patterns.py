@@ -106,6 +106,7 @@ def test_area_search_rejects_a_nonpositive_lane_width() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_patrol_continues_while_robots_charge() -> None:
     team = Team()
     route = [[0, 0], [8, 0], [8, 8]]

@@ -28,6 +28,7 @@ def _own_cache(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monkeypatch):
     """`make demo-shift` in five minutes: each fault follows as soon as the one before has ended."""
     times_s = (20, 20 + FAULT_S + 5, 20 + 2 * FAULT_S + 12)

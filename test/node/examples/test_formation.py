@@ -79,6 +79,7 @@ def test_robot_drives_only_while_it_has_a_recent_decided_answer(
     assert velocity() == (0, 0)
 
 
+@pytest.mark.soak
 @pytest.mark.alone
 def test_formation_holds_with_a_broken_sensor_and_a_killed_leader(
     processes: ProcessGroup, tmp_path: Path

@@ -173,6 +173,7 @@ def drive() -> Iterator[tuple[str, int, Any]]:
             yield topic, logged_ns + time_ns, message
 
 
+@pytest.mark.soak
 def test_a_recording_gives_tracks_by_depth_scan_and_cloud(processes, tmp_path):
     ways = ('depth', 'scan', 'cloud')
     # The recorded images are black.
@@ -248,6 +249,7 @@ def test_feed_waits_for_a_robot_that_is_discovered_late_and_names_one_that_is_no
     assert '/r2/image' in feeding.output and 'not fed' not in feeding.output
 
 
+@pytest.mark.soak
 def test_feed_continues_with_the_other_robots_when_one_ends(processes, tmp_path):
     start_swarm(processes, tmp_path, 'blind_camera: ignore')
     # The supervisor of one `swarm up` would restart the node.

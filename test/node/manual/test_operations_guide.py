@@ -217,20 +217,13 @@ PROCEDURES = {
 }
 
 
-@pytest.mark.parametrize(
-    'chosen',
-    [
-        pytest.param({set_up, back_up}, id='backup'),
-        pytest.param(set(PROCEDURES), id='all', marks=pytest.mark.soak),
-    ],
-)
-def test_the_commands_of_the_guide_work_in_order(processes, tmp_path, chosen):
+@pytest.mark.soak
+def test_the_commands_of_the_guide_work_in_order(processes, tmp_path):
     blocks = examples(GUIDE, 'sh')
     assert len(blocks) == sum(PROCEDURES.values())
     with on_hosts(processes, Namespaces(len(MACHINES))) as hosts:
         depot = Depot(processes, hosts, tmp_path)
         for procedure, count in PROCEDURES.items():
             depot.blocks = [blocks.pop(0) for _ in range(count)]
-            if procedure in chosen:
-                procedure(depot)
-                assert not depot.blocks
+            procedure(depot)
+            assert not depot.blocks

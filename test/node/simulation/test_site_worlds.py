@@ -11,7 +11,6 @@ from rclpy.action import ActionClient
 from sensor_msgs.msg import BatteryState
 from swarm_testing import gazebo
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.ros.qos import latched_qos
 
@@ -31,7 +30,8 @@ simulation:
 """
 
 
-@pytest.mark.parametrize('world', rest_in_soak(['--ros', '--gazebo']))
+@pytest.mark.soak
+@pytest.mark.parametrize('world', ['--ros', '--gazebo'])
 def test_robot_charges_passes_the_door_and_stops_when_empty(processes, tmp_path, repository, world):
     gazebo.require() if world == '--gazebo' else pytest.importorskip('mujoco')
     file = tmp_path / 'swarm.yaml'

@@ -41,6 +41,7 @@ SEARCHED = """() => {
 }"""
 
 
+@pytest.mark.soak
 def test_operator_sees_the_images_and_answers(processes, tmp_path):
     fleet = Fleet(processes, tmp_path)
     fleet.write(1)

@@ -2,6 +2,7 @@
 
 import os
 
+import pytest
 from swarm_testing.browser import assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.doctor_fleet import Fleet
@@ -24,6 +25,7 @@ def submit(page):
     return not page.is_visible('dialog')
 
 
+@pytest.mark.soak
 def test_operator_changes_the_floor_and_observer_only_sees_it(processes, tmp_path, repository):
     fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
     site = f'site: {{map: {floor}, right_of_way: true}}\nroute_driver: {{enabled: false}}\n'

@@ -69,6 +69,7 @@ def test_shift_counts_the_ends_of_orders_without_figures_of_workers(api):
         keep_screenshot(page, 'shift_orders')
 
 
+@pytest.mark.soak
 def test_page_filters_pages_and_exports_the_record(api):
     with console_page(api.url, 'history', api.token) as page:
         rows = page.locator('#record-rows tbody tr')

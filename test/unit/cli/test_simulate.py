@@ -22,6 +22,7 @@ def test_simulate_prints_summary_and_trace_of_a_seed(capsys: pytest.CaptureFixtu
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_simulate_counts_results_of_several_seeds(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--seeds', '3', '--base', '8', '--jobs', '2']) == 0
     assert '3 seeds from 8: 0 failed' in capsys.readouterr().out

@@ -55,18 +55,21 @@ def workers_of(folder: Path, dist: str, **files: int) -> list[set[str]]:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_grouped_file_runs_on_one_worker_and_other_tests_on_any(tmp_path: Path) -> None:
     together, apart = workers_of(tmp_path, 'loadscope', test_together=1, test_apart=2)
     assert (len(together), len(apart)) == (1, 2)
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_the_files_of_a_lane_go_to_one_worker(tmp_path: Path) -> None:
     one, two, other = workers_of(tmp_path, 'loadfile', test_one=1, test_two=1, test_third=1)
     assert one == two != other
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_the_files_of_a_package_go_to_one_worker(tmp_path: Path) -> None:
     files = dict.fromkeys(('package/test_first', 'package/test_second', 'test_third'), 1)
     first, second, other = workers_of(tmp_path, 'loadfile', **files)

@@ -71,6 +71,7 @@ def believe(fleet: Fleet, wet: dict[str, float]) -> None:
         fleet.at(robot, fusion_checks.believe, 'weather', 'wet', probability)
 
 
+@pytest.mark.soak
 def test_beliefs_fuse_across_a_multi_hop_line_topology(processes, figure):
     wet = {'robot_1': 0.9, 'robot_2': 0.4, 'robot_3': 0.7, 'robot_4': 0.3}
     with ExitStack() as stack:

@@ -302,6 +302,7 @@ def test_embedded_simulation_and_its_robot_survive_fuzzed_messages(
     figure(fuzz(processes, probe, tmp_path, seed, nodes, dict, add_task(probe, 1.0, 1.0)))
 
 
+@pytest.mark.soak
 def test_gazebo_node_and_its_robot_survive_fuzzed_messages(
     processes, probe, tmp_path, figure, seed
 ):

@@ -89,6 +89,7 @@ def endpoint() -> Iterator[Endpoint]:
     it.server.server_close()
 
 
+@pytest.mark.soak
 def test_three_llm_agents_decide_from_robot_memories_despite_one_wrong_model(
     processes: ProcessGroup, tmp_path: Path, endpoint: Endpoint
 ) -> None:

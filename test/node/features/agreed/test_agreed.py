@@ -122,6 +122,7 @@ def test_agreement_completes_when_two_of_seven_robots_are_killed(processes, tmp_
         assert read.decisions[0].choice == 'home'
 
 
+@pytest.mark.soak
 def test_agreement_is_unknown_without_quorum_and_completes_when_robots_return(processes, tmp_path):
     robots = RobotProcesses(processes, 4, agreed(tmp_path, 4, **{'subject.goal.support': 1}))
     robots.start_all()

@@ -21,6 +21,7 @@ def patient_clients():
     """Override the conftest.py fixture: clients need their own timeouts to fail over."""
 
 
+@pytest.mark.soak
 def test_shared_stream_has_each_record_once_after_the_leader_is_killed(processes, tmp_path):
     swarm = RobotProcesses(processes, 3, PARAMETERS)
     swarm.start_all()

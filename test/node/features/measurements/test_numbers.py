@@ -255,6 +255,7 @@ def test_tuning_sees_a_new_tolerance_and_refuses_a_confidence(site):
     assert outcome.status is Status.REFUSED and 'no effect with `numbers`' in outcome.reason
 
 
+@pytest.mark.soak
 def test_http_and_the_dashboard_show_values_and_intervals(site):
     served = Served(site.group, None)
     with tank_sensors(site.probe), Api(served.url) as api:

@@ -253,6 +253,7 @@ def check_that_no_revision_is_reported_before_a_quorum(fleet: Fleet) -> None:
     fleet.probe.wait_for(lambda: fleet.ask(client.read_model('signs')).found)
 
 
+@pytest.mark.soak
 def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe = fleet.probe
     check_that_no_revision_is_reported_before_a_quorum(fleet)

@@ -95,6 +95,7 @@ def switch_off_robot_3(swarm):
     wait_until(lambda: 'away' in command('models', '--robot', 'robot_1')[1])
 
 
+@pytest.mark.soak
 def test_bad_files_are_refused_with_their_cause_and_nothing_changes(beliefs, tmp_path):
     good = classifier(tmp_path / 'good.onnx', [[8, 0], [0, 8]])
     (tmp_path / 'cut.onnx').write_bytes(good.read_bytes()[:100])

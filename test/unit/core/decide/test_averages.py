@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import numpy as np
 import pytest
-from swarm_testing.seeds import rest_in_soak, seeds
+from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
@@ -64,8 +64,9 @@ def check(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('rule', rest_in_soak(['log_linear', 'linear']))
-@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0]))
+@pytest.mark.soak
+@pytest.mark.parametrize('rule', ['log_linear', 'linear'])
+@pytest.mark.parametrize('loss', [0.3, 0.0])
 def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> None:
     """Robots that reach only their neighbors average all beliefs, without a list of voters."""
     swarm = VirtualSwarm(5, 1, Faults(loss=loss), [averaged(5, fusion=rule)])
@@ -78,6 +79,7 @@ def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_partitions_average_separately_and_merge_after_healing() -> None:
     """A robot's contribution leaves the average during a partition and returns afterwards."""
     swarm = VirtualSwarm(4, policies=[averaged(4)])

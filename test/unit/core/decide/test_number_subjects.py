@@ -7,7 +7,6 @@ from random import Random
 import numpy as np
 import pytest
 from swarm_testing.keyed_swarm import swarm_keys
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.units import SECOND
@@ -105,8 +104,9 @@ def test_imprecise_answer_follows_a_value_that_keeps_moving(level):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.parametrize('correlation', [0.0, 0.8])
-@pytest.mark.parametrize('level', rest_in_soak(reversed(LEVELS)))
+@pytest.mark.parametrize('level', LEVELS)
 def test_decisions_hold_the_truth_and_are_about_as_exact_as_a_central_estimate(level, correlation):
     # Short lives keep few of the instances open.
     lives = {'evidence_age_max_ns': SECOND // 2, 'expires_after_ns': SECOND // 2}

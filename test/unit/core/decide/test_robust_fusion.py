@@ -6,7 +6,6 @@ from random import Random
 
 import numpy as np
 import pytest
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.base.units import SECOND
@@ -50,8 +49,9 @@ def bounds() -> tuple[float, float]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.0]))
-@pytest.mark.parametrize('signed', rest_in_soak([False, True]), ids=['no keys', 'keys'])
+@pytest.mark.soak
+@pytest.mark.parametrize('loss', [0.3, 0.0])
+@pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
 def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> None:
     """Five honest robots outvote one that is certain of a different label."""
     keys: dict[str, Keys] | None = None
@@ -73,6 +73,7 @@ def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_sparse_topology_reports_not_robust() -> None:
     """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
     swarm = VirtualSwarm(6, policies=[robust(6)])

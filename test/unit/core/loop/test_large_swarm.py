@@ -100,6 +100,7 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_failure_is_detected_within_two_seconds():
     def seconds(dead):
         swarm = settled(status_period_ns=50 * MILLISECOND, crowd=True)

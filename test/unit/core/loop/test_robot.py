@@ -40,6 +40,7 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_swarm_of_100_robots_decides() -> None:
     """The largest supported swarm decides without exceeding any wire limit."""
     swarm = VirtualSwarm(100, crowd=True)
@@ -407,6 +408,7 @@ def test_isolated_robot_probes_its_name_longer_before_serving() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_fast_reboot_causes_no_name_conflict() -> None:
     """In-flight frames of the previous boot are not mistaken for a duplicate name."""
     faults = Faults(delay_max_ns=200 * MILLISECOND)

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 import pytest
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -161,7 +160,8 @@ def test_indirectly_reachable_robot_stays_alive() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('loss', rest_in_soak([0.3, 0.1]))
+@pytest.mark.soak
+@pytest.mark.parametrize('loss', [0.3, 0.1])
 def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
     swarm = VirtualSwarm(5, faults=Faults(loss=loss))
     swarm.elect()

@@ -45,6 +45,7 @@ def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 @needs_mujoco
 def test_detector_recall_on_new_views_matches_the_model_card() -> None:
     """Recall matches the card on 60 views of arenas outside the training and test sets."""

@@ -136,7 +136,8 @@ def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(proc
         second.wait_for_output('participants 2')
 
 
-@pytest.mark.parametrize('link', rest_in_soak(['private', 'shared']))
+@pytest.mark.soak
+@pytest.mark.parametrize('link', ['private', 'shared'])
 def test_cloned_host_is_ready_before_its_interface_is_up_and_then_joins(processes, tmp_path, link):
     """Both hosts have the /etc/machine-id of this machine."""
     file = tmp_path / 'swarm.yaml'

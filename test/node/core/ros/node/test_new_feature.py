@@ -65,6 +65,7 @@ def test_new_feature_needs_one_line_outside_its_directory(package: dict[str, str
     assert [line for line in changes if line.startswith(('<', '>', 'Only'))] == [">     'tally',"]
 
 
+@pytest.mark.soak
 def test_its_finding_and_verbs_need_only_generated_files(package, tmp_path: Path) -> None:
     """Without a manual change, the docs and the page list them, and the tests of lists pass."""
     root = Path(package['PYTHONPATH'].partition(os.pathsep)[0])

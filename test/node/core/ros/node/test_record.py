@@ -33,6 +33,7 @@ def swarm_replay(*words: object) -> tuple[int, str, str]:
     return run_swarm('replay', *map(str, words))
 
 
+@pytest.mark.soak
 def test_replay_of_a_run_with_a_leader_kill_reproduces_its_decisions(processes, tmp_path):
     folder = tmp_path / 'recordings'
     swarm = RobotProcesses(processes, 3, {'record': str(folder), 'voters_max': 3})

@@ -64,7 +64,8 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         robots['robot_2'].wait_for_output('the key of this robot was revoked')
 
 
-@pytest.mark.parametrize('link', rest_in_soak(['shared', 'private']))
+@pytest.mark.soak
+@pytest.mark.parametrize('link', ['shared', 'private'])
 def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
     with shared_processes(tmp_path) as processes:
         keys = partial(run_keys, processes, tmp_path)

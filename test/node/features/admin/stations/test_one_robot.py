@@ -86,6 +86,7 @@ async def put_without_a_channel():
         )
 
 
+@pytest.mark.soak
 def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
     with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)

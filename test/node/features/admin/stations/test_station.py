@@ -215,6 +215,7 @@ def top_shows(yard: Yard, *words: str) -> bool:
     return code == 0 and all(word in out for word in words)
 
 
+@pytest.mark.soak
 def test_beliefs_published_at_a_station_count_are_not_echoed_and_show_in_top(yard):
     with yard.station(OPERATOR), user_node() as (node, executor):
         decisions, seen = [], []
@@ -269,6 +270,7 @@ def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
         spin_until(executor, lambda: not stopped_again())
 
 
+@pytest.mark.soak
 def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):
     async def fail_over() -> None:
         async with SwarmClient.connect(['r1', 'r2']) as client:

@@ -366,6 +366,7 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
         check_page(site, mode=f'with {site.robots[-1]}', link=link)
 
 
+@pytest.mark.soak
 def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

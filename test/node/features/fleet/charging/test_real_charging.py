@@ -37,6 +37,7 @@ simulation:
 """
 
 
+@pytest.mark.soak
 def test_robot_charges_twice_works_in_between_and_refuses_goals_in_its_dock(
     processes, tmp_path, repository
 ):

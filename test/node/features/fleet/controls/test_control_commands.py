@@ -78,6 +78,7 @@ async def retry_changes(client):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_operator_uses_each_control(processes, tmp_path, repository, monkeypatch, capsys):
     port = free_ports()
     fleet = Fleet(processes, tmp_path)

@@ -6,6 +6,7 @@ import os
 import sys
 import time
 
+import pytest
 from swarm_testing.commands import swarm
 from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
@@ -36,6 +37,7 @@ async def close_twice_when_lost():
         assert (await client.routes.close('gone', 'west', **once)).done
 
 
+@pytest.mark.soak
 def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, monkeypatch):
     fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
     site = f'site: {{map: {floor}, right_of_way: true, locations: {{west: [2.5, 2]}}}}\n'

@@ -5,6 +5,7 @@ from datetime import datetime
 from itertools import pairwise
 import time
 
+import pytest
 from swarm_testing.browser import assert_accessible, console_page, keep_screenshot
 from swarm_testing.commands import swarm
 from swarm_testing.dashboard import Served
@@ -69,6 +70,7 @@ def press_until(page, label, then):
         page.wait_for_timeout(2000)
 
 
+@pytest.mark.soak
 def test_schedule_occurs_once_through_a_kill_of_the_leader(processes, tmp_path):
     fleet = Fleet(processes, tmp_path)
     fleet.write(3, ROUND)

@@ -64,6 +64,7 @@ def use_page(url, token):
         keep_screenshot(page, 'locations-map')
 
 
+@pytest.mark.soak
 def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
     Image.new('L', (80, 40), 254).save(tmp_path / 'floor.png')
     (tmp_path / 'floor.yaml').write_text(

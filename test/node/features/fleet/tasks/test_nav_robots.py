@@ -137,6 +137,7 @@ async def add(client: AsyncioSwarmClient, names: list[str], far_m: float) -> Non
         assert added.status is Status.DECIDED, added
 
 
+@pytest.mark.soak
 def test_each_task_runs_once_despite_navigator_faults_and_process_kills(
     processes: ProcessGroup, robots: RobotProcesses, hall: Hall
 ) -> None:

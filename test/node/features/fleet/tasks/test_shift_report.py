@@ -52,6 +52,7 @@ def floor(repository, tmp_path, monkeypatch):
     return repository / 'worlds' / 'two_rooms' / 'map.yaml'
 
 
+@pytest.mark.soak
 def test_verb_and_dashboard_read_what_a_worker_has_stored(processes, floor):
     RobotProcesses(processes, 1, {'site_map': str(floor)}).start_all()
     words = 'report', '--shift', '--hours', '1', '--timeout', str(WAIT_S)
@@ -78,6 +79,7 @@ def test_verb_refuses_flags_of_the_other_report(words):
     assert code == 2 and '--hours needs --shift' in errors
 
 
+@pytest.mark.soak
 def test_fast_world_shows_charging_schedules_the_shift_and_only_poor_links(floor):
     file = parse_swarm(FILE.format(map=floor), 'swarm.yaml')
     shift = TransportShift(file, site_settings(file).load())

@@ -193,6 +193,7 @@ def test_robot_returns_its_task_before_graceful_shutdown(swarm, probe):
         assert robots == (crew.begun('t')[1],) and robots != (leaves,)
 
 
+@pytest.mark.soak
 def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
     with Crew(swarm.names, work_s=0.5) as crew:
         names = [f't{number}' for number in range(5)]
@@ -247,6 +248,7 @@ async def add_a_burst(client, crew: Crew) -> None:
     assert [len(crew.begun(name)) for name in names] == [1] * 7
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
 def test_each_task_runs_once_despite_a_late_bid_and_in_a_burst(swarm, probe):
     async def everything(crew):

@@ -97,6 +97,7 @@ def test_client_refuses_an_invalid_name(name):
         AsyncioSwarmClient('r1', requester=name)
 
 
+@pytest.mark.soak
 def test_callers_and_findings_are_recorded_and_outlive_their_robot(processes, tmp_path):
     port = free_ports(1)
     robots = RobotProcesses.from_text(
@@ -135,6 +136,7 @@ def test_callers_and_findings_are_recorded_and_outlive_their_robot(processes, tm
     assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
+@pytest.mark.soak
 def test_station_is_recorded(tmp_path):
     with shared_processes(tmp_path) as group, reserve_domain_id() as domain:
         text = PRIVATE.format(domain=os.environ['ROS_DOMAIN_ID'])

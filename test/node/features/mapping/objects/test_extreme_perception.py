@@ -222,6 +222,7 @@ def play(team: SimpleNamespace, topic: str = '', mutation: int | None = None) ->
             other.part.deliver(ObjectPageNotification(robot.name, boot, number, body))
 
 
+@pytest.mark.soak
 @seeds(28, groups=2)
 def test_extreme_perception_values_raise_no_exception(team, seed):
     random, team.now_ns = Random(seed), 1_000 * 10**9

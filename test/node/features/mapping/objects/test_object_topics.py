@@ -33,6 +33,7 @@ LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 PLACES = {'cup': 2.0, 'jug': 4.0}
 
 
+@pytest.mark.soak
 def test_object_seen_by_one_robot_appears_in_all_maps(
     processes: ProcessGroup, ros_environment: dict[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -102,6 +102,7 @@ def errors_of(
     return errors, named
 
 
+@pytest.mark.soak
 def test_estimated_positions_match_simulated_ground_truth(
     processes: ProcessGroup, repository: Path
 ) -> None:

@@ -80,6 +80,7 @@ async def until_one_map() -> None:
         await until(maps, is_one_map)
 
 
+@pytest.mark.soak
 def test_three_simulated_robots_build_the_same_object_map(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

@@ -106,6 +106,7 @@ def test_three_robots_share_one_charger_through_a_kill_a_split_and_a_restart(rig
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_dead_robot_keeps_its_charger_until_a_person_frees_it():
     shift = ChargingShift(right_of_way=False, start=0.3)
     shift.run(100, lambda: shift.on_power)
@@ -148,6 +149,7 @@ def test_charger_without_power_is_reported_avoided_and_cleared_after_its_repair(
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_robot_that_runs_low_in_a_pickup_finishes_it_charges_and_delivers():
     shift = ChargingShift(right_of_way=False, start=1.0)
     book = shift.swarm.world.runtime('robot_1').state.tasks

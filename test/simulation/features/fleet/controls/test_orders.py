@@ -105,7 +105,8 @@ def test_robot_charges_on_order_and_returns_to_its_earlier_state():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('robots', [3, pytest.param(10, marks=pytest.mark.soak)])
+@pytest.mark.soak
+@pytest.mark.parametrize('robots', [3, 10])
 def test_park_all_clears_the_passages_and_each_load_is_then_delivered_once(robots):
     depot = Depot(robots)
     steps_done = Counter()

@@ -189,6 +189,7 @@ def test_a_wait_names_the_robot_and_the_place():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_a_blocked_edge_reopens_by_itself_each_time():
     floor = Floor(r1=WEST)
     for goal in (EAST, WEST):

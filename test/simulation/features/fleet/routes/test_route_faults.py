@@ -19,6 +19,7 @@ from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_promise_holds_with_a_modelled_log():
     assert run_seeds(range(8)).keys() >= {*FAULTS, 'lost', 'cleared', 'arrival'}
 

@@ -141,6 +141,7 @@ def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(dist
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -165,6 +166,7 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_a_robot_that_installs_a_snapshot_goes_on():
     floor = Floor(lambda config: replace(config, snapshot_entries=10, trailing_entries=0))
     behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.simulation.leader)
@@ -228,7 +230,8 @@ def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('controller', rest_in_soak(['pure_pursuit', 'mppi']))
+@pytest.mark.soak
+@pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
 def test_robots_with_a_stock_amcl_cross_the_door_and_the_gate_hardly_brakes(controller):
     floor = Floor(**STOCK, controller=controller)
     floor.send(*ROBOTS)
@@ -286,7 +289,8 @@ def closures(floor):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('controller', rest_in_soak(['pure_pursuit', 'mppi']))
+@pytest.mark.soak
+@pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
 def test_a_box_stalls_no_robot_and_its_floor_reopens_when_seen_free(controller):
     floor = Floor(controller=controller)
     goals = {A: (1.5, 4.15)}
@@ -342,6 +346,7 @@ def test_a_trolley_in_the_only_door_is_waited_for_with_mppi():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_without_a_scan_an_obstacle_closes_its_edge_for_a_while(monkeypatch):
     monkeypatch.setattr(KinematicBody, 'scan', lambda body: None)
     floor = Floor(controller='pure_pursuit')

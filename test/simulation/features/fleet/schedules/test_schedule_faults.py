@@ -4,7 +4,6 @@ from random import Random
 
 import pytest
 from swarm_testing.schedule_driver import ROBOTS, ScheduleDriver, ids
-from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.core.log.state.snapshots import encode_state
 
@@ -12,7 +11,8 @@ EVERY_SECOND = "round: {every: 1 s, at: '1, 2', overlap: allow_all}"
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('seed', rest_in_soak(range(4)))
+@pytest.mark.soak
+@pytest.mark.parametrize('seed', range(4))
 def test_each_occurrence_begins_exactly_once(seed):
     driver = ScheduleDriver(EVERY_SECOND, 'snapshot_entries: 20, trailing_entries: 0', seed)
     random = Random(seed)

@@ -29,7 +29,8 @@ TROUBLED_NS = 30 * SECOND
 
 
 @pytest.mark.slow
-@seeds(2, soak=2, costly=True)
+@pytest.mark.soak
+@seeds(2, soak=2)
 def test_no_task_is_assigned_twice_or_lost_under_faults(seed: int) -> None:
     report = Storm(seed, TROUBLED_NS).run()
     # The run included both faults and completed tasks.

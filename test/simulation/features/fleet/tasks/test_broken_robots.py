@@ -108,7 +108,8 @@ def test_broken_robots_are_named_and_fail_no_task(size):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('size', ['short', pytest.param('full', marks=pytest.mark.soak)])
+@pytest.mark.soak
+@pytest.mark.parametrize('size', ['short', 'full'])
 def test_healthy_robots_have_no_finding(size):
     shift = Shift(BASE, broken=False)
     assert shift.run(*SIZES[size]) == []

@@ -102,6 +102,7 @@ def test_robot_in_a_closed_area_finishes_its_work_and_leaves_for_the_next_task()
     assert depot.finishes('long', 30) and depot.finishes('next')
 
 
+@pytest.mark.soak
 def test_dead_robot_in_the_door_costs_only_the_tasks_through_it():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_1')
@@ -159,9 +160,8 @@ def test_robots_that_are_put_too_near_to_part_safely_stay():
     assert not any(depot.body(each).driven_m for each in depot.running)
 
 
-@pytest.mark.parametrize(
-    ('down_s', 'resolution'), rest_in_soak([(2, 'AT_PICKUP'), (45, 'ON_ROBOT')])
-)
+@pytest.mark.soak
+@pytest.mark.parametrize(('down_s', 'resolution'), [(2, 'AT_PICKUP'), (45, 'ON_ROBOT')])
 def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution):
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_3')
@@ -275,6 +275,7 @@ def test_driver_learns_when_a_mission_uses_the_robot(mission):
     assert missions[1:] == ['']
 
 
+@pytest.mark.soak
 def test_driver_learns_which_robot_waits_for_its_place():
     depot = Depot(2, starts=f'{WEST}, 0.55,7.45,0')
     demands = {}

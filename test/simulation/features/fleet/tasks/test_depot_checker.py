@@ -58,6 +58,7 @@ def test_checker_finds_a_wait_that_does_not_name_its_root(monkeypatch):
         depot.run(40, DepotChecker(depot).check)
 
 
+@pytest.mark.soak
 def test_checker_finds_a_robot_that_stands_behind_a_taken_place(monkeypatch):
     monkeypatch.setattr(Standstills, 'takes_place', lambda *_: False)
     depot = Depot(2, starts=f'{WEST}, 0.55,7.45,0')

@@ -135,6 +135,7 @@ def test_priority_0_is_not_encoded():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.parametrize(
     ('aging_s', 'order'), [(0, ['urgent', 'new', 'old']), (20, ['urgent', 'old', 'new'])]
 )

@@ -87,6 +87,7 @@ def test_robots_queue_for_short_work():
     assert depot.finishes('second') and depot.state.tasks.record('second').award == award
 
 
+@pytest.mark.soak
 def test_loaded_robot_does_not_queue_in_the_door_and_names_the_root():
     starts = '8.4,0.55,0, 0.55,7.45,0, 0.55,0.55,0'
     depot = Depot(3, starts=starts, locations='hatch: [8.8, 4.0]')

@@ -160,6 +160,7 @@ def test_task_runs_once_when_consensus_node_is_killed_at_any_step(seed: int) -> 
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_checker_detects_task_state_lost_across_a_restart(monkeypatch) -> None:
     """Some kills happen after the work is done but before its report is committed."""
     assert play(1) > 0

@@ -37,6 +37,7 @@ def test_two_hundred_seeds(first):
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatch):
     monkeypatch.setattr(Itinerary, 'carried', property(lambda x: x.load is LoadState.ON_ROBOT))
     with pytest.raises(AssertionError, match='is forgotten|picked up twice|while it carries'):

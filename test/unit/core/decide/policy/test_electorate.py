@@ -258,7 +258,8 @@ def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
 
 
 @pytest.mark.slow
-@seeds(12, costly=True)
+@pytest.mark.soak
+@seeds(12)
 def test_decisions_continue_during_rolling_policy_change(seed: int) -> None:
     random = Random(seed)
     level, size = list(Level)[seed % 3], random.choice((3, 4, 5))

@@ -190,6 +190,7 @@ def test_mass_of_departed_robot_is_removed() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_distant_root_is_not_timed_out_despite_sparse_heartbeats() -> None:
     """Over long paths, the root's delayed heartbeats merge and arrive further apart."""
     swarm = Averages(ring(120, Random(1)), 1, 1, RadioFaults(loss=0.5), near_ticks=60)

@@ -429,6 +429,7 @@ def test_replay_rejects_mission_code_that_differs_from_recording() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
     """A replay matches the recording in another process with a different hash seed."""
     path = next(iter(studio.configs))

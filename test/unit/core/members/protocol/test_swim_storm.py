@@ -25,6 +25,7 @@ def test_forgotten_member_rejoins_as_newcomer():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_same_seed_gives_same_run():
     assert run_seed(5) == run_seed(5)
 

@@ -154,6 +154,7 @@ def test_belief_flood_keeps_commit_latency_low() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_belief_flood_keeps_leader_failover_fast() -> None:
     def failover(loaded: bool, seed: int) -> float:
         swarm = swarm_of(3, Radio(), seed)
@@ -176,6 +177,7 @@ def test_belief_flood_keeps_leader_failover_fast() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_producers_get_rate_limit_that_is_later_lifted() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -202,6 +204,7 @@ def test_producers_get_rate_limit_that_is_later_lifted() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_presence_rate_drops_under_pressure_without_false_failures() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -268,6 +271,7 @@ def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_belief_flood_and_snapshot_share_the_budget_while_the_log_advances() -> None:
     radio = Radio()
     swarm, away = swarm_with_a_robot_behind(radio)

@@ -112,7 +112,8 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('queue_packets', rest_in_soak([1000, 10]))
+@pytest.mark.soak
+@pytest.mark.parametrize('queue_packets', [1000, 10])
 def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue_packets):
     offered = {False: 0, True: 0}
     # The ratio of a single seed varies by a tenth.
@@ -200,6 +201,7 @@ def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, lea
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.parametrize(('failover', 'elections'), [('fixed', 0), ('adaptive', 1)])
 def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
     failover, elections

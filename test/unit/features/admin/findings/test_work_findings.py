@@ -218,6 +218,7 @@ def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding():
     fleet = Fleet()
     for number in range(100):

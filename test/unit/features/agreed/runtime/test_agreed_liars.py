@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 from swarm_testing.agreed_subjects import in_force, settled_epoch, start_agreed
 from swarm_testing.liar import Liar, accusation
-from swarm_testing.seeds import rest_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decide.values.types import Status
@@ -107,7 +106,8 @@ def test_offline_robot_receives_proof_after_restart() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('seed', rest_in_soak(range(1, 6)))
+@pytest.mark.soak
+@pytest.mark.parametrize('seed', range(1, 6))
 def test_proof_reaches_all_robots_despite_heavy_frame_loss(seed: int) -> None:
     swarm = start_agreed(4, seed, Faults(loss=0.6), keyed=True)
     liar = Liar(swarm, 'r4')

@@ -346,6 +346,7 @@ def test_goal_outside_the_map_fails_and_the_next_goal_works():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_busy_fleet_needs_few_entries_and_no_robot_starves():
     points = [tuple(each) for each in roadmap().graph.points.tolist()]
     world = fleet(

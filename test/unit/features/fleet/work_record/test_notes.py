@@ -251,6 +251,7 @@ def test_open_findings_outlast_a_snapshot_and_a_restart_of_all_robots():
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_finding_of_twenty_robots_is_noted_by_three():
     robots = Robots(20, crowd=True)
     before = robots.swarm.runtime('r1').state.index

@@ -27,6 +27,7 @@ PERMANENT = ('r1', 'r2', 'r3')
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_context_stays_bounded_with_thousands_of_departed_robots() -> None:
     net = Net(1, 3, listen_ticks=200, digest_ticks=10)
     net.run(1)

@@ -282,7 +282,8 @@ def test_cleanup_does_not_wait_for_lost_robot() -> None:
 
 
 @pytest.mark.slow
-@seeds(3, costly=True)
+@pytest.mark.soak
+@seeds(3)
 def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> None:
     """Despite crashes, every mission completes and steps run only on its assigned robots."""
     crew = Crew(4, seed, takes_ms=200)

@@ -78,6 +78,7 @@ class Site:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
     site = Site(tmp_path, 'find', {'label': 'crate'})
     site.searchers.until(lambda: site.searchers.table().looks)

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.mission_storm import storm
-from swarm_testing.seeds import rest_in_soak, seeds
+from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.fleet.missions.protocol.events import (
@@ -85,6 +85,7 @@ def test_each_activity_completes_once_under_faults(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
@@ -99,7 +100,8 @@ def test_injected_faults_affect_missions() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('parallel', rest_in_soak([64, 16]))
+@pytest.mark.soak
+@pytest.mark.parametrize('parallel', [64, 16])
 def test_two_hundred_concurrent_missions_run_each_activity_once(parallel: int) -> None:
     """All missions finish and run each activity once, with the default or a higher limit."""
 

@@ -144,7 +144,8 @@ def scenario(seed: int, odometry_only: bool) -> Team:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('odometry_only', rest_in_soak([False, True]), ids=['map', 'odometry'])
+@pytest.mark.soak
+@pytest.mark.parametrize('odometry_only', [False, True], ids=['map', 'odometry'])
 def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bool) -> None:
     team, again = scenario(1, odometry_only), scenario(1, odometry_only)
     first, *others = (robot.objects() for robot in team.robots.values())
