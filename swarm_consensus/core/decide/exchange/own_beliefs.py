@@ -222,11 +222,16 @@ class OwnBeliefs:
         if not stream.withheld and not _may_refine(stream, sent):
             return
         room_bytes = PAYLOAD_BYTES - ITEM_BYTES - len(f'{subject}{self._config.robot}'.encode())
-        form = self._choose_summary_or_whole(policy, room_bytes, now_ns, is_first=sent is None)
+        is_too_large = len(policy.labels) > max(WHOLE_LABELS_MAX, room_bytes // NUMBER_BYTES)
+        # Averaging sends sums in place of beliefs.
+        is_too_large &= policy.gossip is not Gossip.AVERAGING
+        form = self._choose_summary_or_whole(
+            policy, now_ns, is_first=sent is None, is_too_large=is_too_large
+        )
         listed_max = max(2 * BEST_LABELS, room_bytes // LISTED_BYTES)
         candidate = stream.newest
         summary = None
-        if form is not _Form.SUMMARY and _exceeds_packet(policy, room_bytes):
+        if form is not _Form.SUMMARY and is_too_large:
             if not stream.withheld:
                 return
             summary = summarize(candidate.bounds, best=listed_max, wanted=())
@@ -258,7 +263,7 @@ class OwnBeliefs:
             self._renewals.set(subject, stream.renewal_ns)
 
     def _choose_summary_or_whole(
-        self, policy: Policy, room_bytes: int, now_ns: int, *, is_first: bool
+        self, policy: Policy, now_ns: int, *, is_first: bool, is_too_large: bool
     ) -> _Form:
         coordinator = self._coordinator
         # Averaging sends sums at its own pace.
@@ -272,7 +277,6 @@ class OwnBeliefs:
         ):
             return _Form.ALWAYS_WHOLE
         # Most final decisions are made from the first beliefs, and then have the exact confidence.
-        is_too_large = _exceeds_packet(policy, room_bytes)
         if has_summary and (policy.is_revisable or is_too_large or not is_first):
             return _Form.SUMMARY
         return _Form.ALWAYS_WHOLE if is_first else _Form.WHOLE
@@ -329,13 +333,6 @@ def renewal_period_ns(robots: int, life_ns: int | None) -> int:
 
 def _is_pooled(policy: Policy) -> bool:
     return bool(policy.labels) and policy.fusion in POOLS and policy.gossip is Gossip.EXACT
-
-
-def _exceeds_packet(policy: Policy, room_bytes: int) -> bool:
-    """Return whether a whole belief would be too large; averaging never sends one."""
-    labels = len(policy.labels)
-    is_sent = policy.gossip is not Gossip.AVERAGING
-    return is_sent and labels > WHOLE_LABELS_MAX and labels * NUMBER_BYTES > room_bytes
 
 
 def _as_received(belief: HeldBelief, summary: BeliefSummary, policy: Policy) -> HeldBelief:

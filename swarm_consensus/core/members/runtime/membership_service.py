@@ -223,7 +223,7 @@ class MembershipService:
             stretch = CONGESTED_STRETCH if sender.channel.hides_peers(now_ns) else 1
             silence_ticks = self._crowded_silence_ticks * stretch
         self._swim.set_neighbours(watched, overlay.audience, voters, silence_ticks)
-        self._swim.throttled = not sender.channel.gossip.is_open(now_ns)
+        self._swim.throttled = now_ns < sender.channel.gossip.opens_ns
         # An update is broadcast. If all robots relayed it at once, it would cost ten times as much.
         self._swim.piggybacks = overlay.is_crowded and overlay.gathers
         if self._swim.piggybacks and not sender.waits_for_heartbeat(MemberGossip):
