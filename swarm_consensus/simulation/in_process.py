@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 from random import Random
 from typing import Any, Protocol
 
@@ -97,6 +97,12 @@ class CachingCommandCodec(Codec[AnyCommand]):
         return self._cached(bytes(data))
 
 
+@cache
+def shared_codecs() -> tuple[CachingCodec, CachingCommandCodec]:
+    """Return the codecs for all swarms of this process; they are costly to build."""
+    return CachingCodec(), CachingCommandCodec()
+
+
 class BootSettings(Protocol):
     """Boot settings of one robot; `robot_settings.py` builds them from a file."""
 
@@ -171,6 +177,7 @@ class InProcessSwarm:
         self.clock_errors_s: dict[str, float] = {}
         registries = {each.config.robot: each.missions for each in robots}
         self.radio = SlottedRadio(Random(f'{seed}/radio'), loss, reach)
+        codec, commands = shared_codecs()
         self.world = World(
             seed,
             [each.config for each in robots],
@@ -180,8 +187,8 @@ class InProcessSwarm:
             keys={each.config.robot: each.keys for each in robots if each.keys is not None},
             missions=registries.__getitem__,
             slot_ns=slot_ns,
-            codec=CachingCodec(),
-            commands=CachingCommandCodec(),
+            codec=codec,
+            commands=commands,
         )
         self.world.network = self.radio
         self._activities = {

@@ -47,9 +47,9 @@ from swarm_consensus.missions import Registry
 from swarm_consensus.simulation.in_process import (
     SLOT_NS,
     BootSettings,
-    CachingCodec,
     InProcessSwarm,
     Listener,
+    shared_codecs,
 )
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer, Observers
@@ -198,7 +198,7 @@ class VirtualSwarm:
             models=models,
             missions=missions,
             slot_ns=SLOT_NS if crowd else 0,
-            codec=CachingCodec() if crowd else MESSAGES,
+            codec=shared_codecs()[0] if crowd else MESSAGES,
             stations=stations,
         )
 
