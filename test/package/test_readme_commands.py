@@ -40,7 +40,6 @@ def test_every_command_of_the_readme_has_a_test_or_a_reason() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.soak
 def test_benchmark_prints_a_table_and_writes_its_file(tmp_path: Path) -> None:
     (tmp_path / 'bench').symlink_to(ROOT / 'bench')
     printed = subprocess.check_output(

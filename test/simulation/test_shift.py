@@ -28,6 +28,22 @@ def _own_cache(tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+def test_demo_passes_its_first_minute_with_a_killed_leader(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(comparison, 'FAULTS', comparison.FAULTS[:1])
+    gif = tmp_path / 'shift.gif'
+    monkeypatch.chdir(ROOT)
+    _, *arguments = recipe(readme_command('make demo-shift'))
+    code = main([*arguments, '--seconds', '60', '--animation', str(gif)])
+    text = capsys.readouterr().out
+    assert code == 0, text
+    assert '10 robots' in text and 'is killed' in text
+    table = {line[:34].strip(): line[34:].split() for line in text.splitlines()}
+    assert min(map(int, table['tasks done'])) > 0
+    with Image.open(gif) as image:
+        assert image.n_frames > 10
+
+
+@pytest.mark.slow
 @pytest.mark.soak
 def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monkeypatch):
     """`make demo-shift` in five minutes: each fault follows as soon as the one before has ended."""

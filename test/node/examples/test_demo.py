@@ -6,7 +6,6 @@ from pathlib import Path
 import urllib.error
 import urllib.request
 
-import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
@@ -42,7 +41,6 @@ def test_short_demo_exits_successfully_and_writes_a_plot(
     assert (output / 'demo.png').stat().st_size > 10_000
 
 
-@pytest.mark.soak
 def test_demo_serves_the_dashboard_and_ctrl_c_leaves_no_process(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

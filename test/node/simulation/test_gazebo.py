@@ -217,7 +217,6 @@ def score(run, row):
     return map(int, re.findall(r'\d+', re.search(f'{row}(.*%.*)', run.output)[1]))
 
 
-@pytest.mark.soak
 @pytest.mark.alone
 def test_the_search_demo_reports_its_result_at_a_time_limit(processes, tmp_path):
     gazebo.require()

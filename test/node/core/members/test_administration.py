@@ -42,7 +42,6 @@ def voters(probe: SwarmProbe, robot: str) -> list[str]:
     return sorted(probe.statuses[robot].voters)
 
 
-@pytest.mark.soak
 def test_cli_transfers_leadership_and_changes_membership(swarm, probe):
     leader = probe.leader()
     target = next(r for r in voters(probe, 'robot_1') if r != leader)

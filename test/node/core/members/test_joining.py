@@ -14,6 +14,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.readme import readme_command
 from swarm_testing.robot_processes import RobotProcesses, names
+from swarm_testing.seeds import rest_in_soak
 
 from swarm_consensus.client import (
     AssignedTask,
@@ -91,9 +92,8 @@ class Load:
         await asyncio.gather(*self._programs)
 
 
-@pytest.mark.soak
 @pytest.mark.alone
-@pytest.mark.parametrize('size', [2, 5])
+@pytest.mark.parametrize('size', rest_in_soak([2, 5]))
 def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup, size: int) -> None:
     first = names(size)
     new = names(2 * size)[size:]

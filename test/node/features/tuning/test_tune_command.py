@@ -3,7 +3,6 @@
 import asyncio
 import os
 
-import pytest
 from swarm_testing import commands
 from swarm_testing.patience import WAIT_S
 from swarm_testing.readme import readme_command
@@ -23,7 +22,6 @@ subjects:
 """
 
 
-@pytest.mark.soak
 def test_policy_that_changes_while_the_leader_is_killed_ends_the_same(processes, tmp_path):
     records = tmp_path / 'records'
     text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], records=records)
