@@ -20,8 +20,12 @@ function motion() {
   if (!connected) return { tone: 'unknown', title: 'Motion unknown', text: 'No connection to the dashboard.' };
   const moving = collection('swarm').get('').not_at_rest;
   if (!moving.length) return { tone: 'good', title: 'All robots at rest', text: '' };
-  const groups = Map.groupBy(moving, ({ state, why }) => (why ? `${state} (${why})` : state));
-  const text = [...groups].map(([state, robots]) => `${robots.map(({ robot }) => robot).join(', ')} ${state}`).join('; ');
+  const byState = new Map();
+  for (const { robot, state, why } of moving) {
+    const words = why ? `${state} (${why})` : state;
+    byState.set(words, [...byState.get(words) ?? [], robot]);
+  }
+  const text = [...byState].map(([words, robots]) => `${robots.join(', ')} ${words}`).join('; ');
   return { tone: 'bad', title: 'Not all at rest', text };
 }
 
