@@ -63,7 +63,7 @@ class Radio(Observer):
 
 
 def swarm_of(robots: int, radio: Radio, seed: int = 1, **changes: object) -> VirtualSwarm:
-    # With the median, every changed belief is sent whole, so that `flood` exceeds the budget.
+    # With the median, every changed belief fills a packet, so that `flood` exceeds the budget.
     many = policy(
         robots,
         name='crowd',
@@ -141,7 +141,9 @@ def test_belief_flood_keeps_commit_latency_low() -> None:
         loaded.append(latency(swarm, robot))
     assert sorted(loaded)[15] <= 2 * idle[15] and max(loaded) <= 2 * idle[-1]
     for robot, to in permutations(swarm.robots, 2):
-        assert RATE * 0.8 < radio.rate(robot, to, begun_ns, swarm.world.now_ns) <= RATE * 1.05
+        # About a fifth of a follower's budget goes only to the leader.
+        share_min = 0.95 if leader in (robot, to) else 0.75
+        assert share_min < radio.rate(robot, to, begun_ns, swarm.world.now_ns) / RATE <= 1.05
     status = check_counts(swarm)[leader]
     beliefs = status.traffic[TrafficClass.BELIEF]
     # The pace has already replaced most of the 250 beliefs a second; the outbox replaces more.
