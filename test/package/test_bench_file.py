@@ -68,6 +68,7 @@ def test_recorded_commit_marks_a_dirty_working_tree(bench, tmp_path, monkeypatch
 
 
 @pytest.mark.slow
+@pytest.mark.soak
 def test_decision_delay_in_readme_matches_the_benchmark(bench):
     """The delay depends on the defaults of `swarm init`. Virtual time makes it repeatable."""
     live = importlib.import_module(bench.MODULES['live_decision'])

@@ -131,6 +131,7 @@ def test_raw_dds_member_receives_beliefs_and_decisions_of_all_robots(
     assert read('robot_1', 'sign/1').decision.status is Status.DECIDED
 
 
+@pytest.mark.soak
 def test_late_raw_dds_member_receives_past_decisions(
     swarm: RobotProcesses, processes: ProcessGroup
 ) -> None:

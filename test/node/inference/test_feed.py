@@ -228,6 +228,7 @@ def test_images_that_a_detector_drops_as_blind_are_reported_and_written(processe
     assert len(read_video(output)[1]) == 33
 
 
+@pytest.mark.soak
 def test_feed_waits_for_a_robot_that_is_discovered_late_and_names_one_that_is_not(
     processes, tmp_path
 ):

@@ -35,6 +35,7 @@ def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.soak
 def test_init_reads_a_robot_and_its_file_drives_the_base_through_the_gate(processes) -> None:
     too_early = processes.start([*INIT, '0.5'], 'init without a robot')
     assert too_early.wait() == 1

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 
+import pytest
 from swarm_testing.browser import PHONE, SIZE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.mission_robots import CODE, begun
@@ -124,6 +125,7 @@ def signal_a_mission_twice_and_cancel_another(page):
     page.wait_for_selector('.detail-mission .facts .chip:text-is("Cancelled")')
 
 
+@pytest.mark.soak
 def test_an_operator_adds_and_cancels_tasks_and_signals_a_mission(processes, tmp_path):
     code = {'missions': [f'{CODE}:retry_then_wait'], 'activities': [f'{CODE}:fail_once']}
     # An expired duty or lease would add attempts.

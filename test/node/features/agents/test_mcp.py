@@ -106,6 +106,7 @@ def test_mcp_client_can_read_everything_but_write_only_with_a_grant(
     asyncio.run(asyncio.wait_for(everything(), 3 * WAIT_S))
 
 
+@pytest.mark.soak
 def test_mcp_server_starts_without_a_robot_and_paginates_long_lists(
     processes: ProcessGroup, ros_environment: dict[str, str]
 ) -> None:

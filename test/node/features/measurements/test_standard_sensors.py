@@ -234,6 +234,7 @@ def test_nothing_in_range_is_no_error_and_a_frozen_stamp_from_the_future_expires
         assert status_when(site, 'nothing is in range').level == DiagnosticStatus.OK
 
 
+@pytest.mark.soak
 def test_point_counts_once_its_frame_leads_to_the_map(site):
     point = PointStamped()
     point.header.frame_id = 'odom'

@@ -3,6 +3,7 @@
 import os
 import signal
 
+import pytest
 from swarm_testing.robot_processes import RobotProcesses, names
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -14,6 +15,7 @@ consensus: {{voters_max: 1, election_ticks: 100}}
 """
 
 
+@pytest.mark.soak
 def test_only_voter_hands_over_unless_it_restarts(processes, tmp_path):
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE.format(folder=tmp_path / 'storage'))

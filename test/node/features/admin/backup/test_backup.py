@@ -209,6 +209,7 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
         assert not any('[ERROR]' in new[robot].output for robot in ROBOTS)
 
 
+@pytest.mark.soak
 def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
     content = f'swarm: depot\nrobots: [r1, r2, r3]\nconsensus: {{record: {tmp_path}/recordings}}'
     archive = tmp_path / 'archives/backup.tar'

@@ -155,6 +155,7 @@ def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(visited
     assert '"station":"vic"' in robots['r1'].wait_for_output('audit record may be lost')
 
 
+@pytest.mark.soak
 def test_history_shows_permitted_streams_and_names_missing_permissions(visited):
     group, folder, _ = visited
     with station_of('hana', group, folder), ProcessGroup(dict(os.environ)) as laptop:

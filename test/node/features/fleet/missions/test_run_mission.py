@@ -33,6 +33,7 @@ async def ran(client, *arguments, **more):
             return run
 
 
+@pytest.mark.soak
 def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, tmp_path):
     """A timeout or a closed client does not cancel the mission, but cancelling the call does."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}

@@ -130,6 +130,7 @@ def test_robot_reports_seen_floor_and_asks_a_person_about_a_weak_detection(proce
     with_sensors(use(), scan=True)
 
 
+@pytest.mark.soak
 def test_verbs_tools_and_retries_on_a_robot_without_a_scan(processes, tmp_path):
     robots = RobotProcesses.from_text(processes, tmp_path, SWARM)
     robots.start_all()
