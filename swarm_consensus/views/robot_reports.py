@@ -210,7 +210,7 @@ class RobotReports:
         reports.stops, reports.hold = tuple(stops), reason
 
     def add_motion(self, namespace: str, motion: int, *, has_gate: bool) -> None:
-        """Add the motion in a message of the topic `stop_state`; an invalid one is unknown."""
+        """Store the motion from `stop_state`; an invalid value counts as not reported."""
         reports = self._of(namespace)
         reports.motion = next((each for each in Motion if each == motion), None)
         reports.has_gate = has_gate

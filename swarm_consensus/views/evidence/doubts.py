@@ -10,7 +10,7 @@ AGE_UNKNOWN = 'age unknown'
 
 
 def answer_doubts(view: SwarmView) -> dict[str, str]:
-    """Return the `answer_doubt` of each subject."""
+    """Return, by subject, why its answer may be outdated; '' if it is current."""
     heard = {row.robot for row in view.robots if row.heard}
     with_quorum = {row.robot for row in view.robots if row.has_quorum}
     return {each.subject: answer_doubt(each, heard, with_quorum) for each in view.subjects}

@@ -31,7 +31,7 @@ CACHE_SIZE_MAX = 2048
 # the size of each number.
 EVIDENCE_BYTES = 2_200
 NUMBER_BYTES = 9
-# Ballots, sums and robust estimates have a number for each label, or two in a sum of `log_linear`.
+# Size limits of the messages of `agreed`, `averaging` and `robust`, which carry every label.
 BALLOT_LABELS_MAX = 555
 SUM_NUMBERS_MAX = 1020
 ESTIMATE_LABELS_MAX = 1024
@@ -208,11 +208,15 @@ def kind_problem(
     if fusion == ANY and len(labels) != 2:
         return f"fusion is '{ANY}', which needs two labels, of which the second is the sighting"
     if level is Level.AGREED:
-        setting, most = "level is 'agreed'", BALLOT_LABELS_MAX
+        setting = "level is 'agreed'"
+        most = BALLOT_LABELS_MAX
     elif gossip is Gossip.AVERAGING:
-        setting, most = "gossip is 'averaging'", SUM_NUMBERS_MAX // (1 + (fusion == 'log_linear'))
+        setting = "gossip is 'averaging'"
+        numbers_per_label = 2 if fusion == 'log_linear' else 1
+        most = SUM_NUMBERS_MAX // numbers_per_label
     elif gossip is Gossip.ROBUST:
-        setting, most = "gossip is 'robust'", ESTIMATE_LABELS_MAX
+        setting = "gossip is 'robust'"
+        most = ESTIMATE_LABELS_MAX
     else:
         return ''
     if len(labels) > most:

@@ -130,7 +130,7 @@ class RadioChannel:
         self.allowances = {use: AirtimeAllowance(SHARES[use], now_ns) for use in ChannelUse}
         self.allowances[ChannelUse.AGREED].burst_ns = BURST_NS_MIN
         self.gossip = AirtimeAllowance(1.0, now_ns)
-        # A robot starts with full savings, to announce itself.
+        # Start with the full burst available, so that the join message is not delayed.
         self.gossip.opens_ns = -sys.maxsize
         self._usages = dict.fromkeys(ChannelUse, 0.0)
         self._period_began_ns = now_ns

@@ -27,7 +27,7 @@ from swarm_testing.local_keys import LocalKeys
 from swarm_testing.simulations.months.swarm import PATIENCE_S, STEP_S, NightlySwarm
 
 TTL_S = 4.0
-# Iterations of the event loop in each step of the swarm; each resolves one chain of futures.
+# Iterations of the event loop in each step of the swarm; a chain of awaits needs several.
 LOOP_TURNS = 8
 
 
