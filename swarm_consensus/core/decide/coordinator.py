@@ -450,12 +450,19 @@ class DecisionCoordinator:
             self.attempts.remove(subject)
             self.subjects.close(subject, barred_ns=now_ns)
 
-    def forget(self, subject: str, now_ns: int) -> None:
-        """Drop all local state of a subject whose decision was forgotten."""
+    def forget(self, subject: str, now_ns: int, *, keeps_table: bool = False) -> None:
+        """
+        Drop the local state of a subject whose decision was forgotten.
+
+        :param keeps_table: whether its evidence is new, and may give a new first decision.
+        """
         self.attempts.remove(subject)
         self.fused.forget(subject)
         self.support.forget(subject, now_ns)
-        self.subjects.close(subject)
+        if keeps_table:
+            self.subjects.judge_again(subject, now_ns)
+        else:
+            self.subjects.close(subject)
 
     def forget_unused_instances(self, now_ns: int) -> None:
         """Forget the fused and the undecided instances whose `keep` has passed."""

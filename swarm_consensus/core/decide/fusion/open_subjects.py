@@ -313,8 +313,13 @@ class Subjects:
             opened.guesses.add(decision.choice)
         else:
             opened.guesses.clear()
-        self._pending.pop(decision.subject, None)
-        self._mark_pending(decision.subject, now_ns, now_ns)
+        self.judge_again(decision.subject, now_ns)
+
+    def judge_again(self, subject: str, now_ns: int) -> None:
+        """Make a subject pending with a new deadline, if it is open."""
+        if subject in self._open:
+            self._pending.pop(subject, None)
+            self._mark_pending(subject, now_ns, now_ns)
 
     def on_policies_tuned(self, names: Collection[str], now_ns: int) -> None:
         """Judge the open subjects of these policies again, because their tuning has changed."""

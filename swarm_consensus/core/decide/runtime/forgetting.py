@@ -100,8 +100,17 @@ class Forgetting(Feature):
     def on_forgotten(self, subjects: Iterable[str], now_ns: int) -> None:
         """Drop the local state of subjects that have left the ledger."""
         for subject in subjects:
+            keeps_table = self._has_evidence_too_late_to_object(subject, now_ns)
             self._instances.remove(subject)
-            self._core.coordinator.forget(subject, now_ns)
+            self._core.coordinator.forget(subject, now_ns, keeps_table=keeps_table)
+
+    def _has_evidence_too_late_to_object(self, subject: str, now_ns: int) -> bool:
+        """Return whether evidence has arrived while the entry that forgets it was under way."""
+        instance = self._instances.get(subject)
+        if instance is None or not instance.has_evidence:
+            return False
+        idle_ns = self._instances.times.idle_ns(subject, now_ns)
+        return idle_ns < min(GRACE_NS, self._keep_ns(subject)) // 2
 
     def _is_leader(self) -> bool:
         return self._core.raft.leader == self._core.config.robot

@@ -43,6 +43,21 @@ def test_evidence_of_one_robot_keeps_a_final_decision(on_leader: bool, keep_s: i
     assert not swarm.subjects()
 
 
+def test_evidence_that_arrives_while_an_instance_is_being_forgotten_is_decided() -> None:
+    swarm = DecidingSwarm('keep: 4')
+    swarm.see('sign/1')
+    swarm.run(0.5)
+    raft = swarm.world.runtime(swarm.first_leader)._core.raft
+    # The notice is the next entry, and the one after it forgets.
+    forgetting_index = raft.last_index + 2
+    while raft.last_index < forgetting_index:
+        swarm.run(0.0005)
+    assert swarm.subjects() == {'sign/1'}
+    swarm.see('sign/1')
+    swarm.run(1)
+    assert swarm.state().ledger.revision('sign/1') == 1
+
+
 def test_use_by_any_feature_of_a_follower_keeps_an_instance() -> None:
     swarm = DecidingSwarm('keep: 2')
     needed = ('sign/mapped', 'sign/searched')
