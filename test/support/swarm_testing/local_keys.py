@@ -16,6 +16,7 @@ from swarm_consensus.features.keyvalue.client.values import (
 )
 from swarm_consensus.features.keyvalue.protocol.operations import (
     ANY,
+    Delete,
     Event,
     Expected,
     Grant,
@@ -75,25 +76,31 @@ class LocalKeys:
             return KeyChange(Status.NO_QUORUM, 'cut off')
         return self.apply(operation)
 
-    async def grant(self, ttl: float, *, request_id: str = '') -> KeyChange:
+    async def grant(self, ttl: float, *, request_id: str = '', timeout: float = 2.0) -> KeyChange:
         return await self._ask(Grant(int(ttl * 1000)))
 
     async def keep_alive(self, lease: int, *, timeout: float = 2.0) -> KeyChange:
         return await self._ask(KeepAlive(lease))
 
-    async def revoke(self, lease: int) -> KeyChange:
+    async def revoke(self, lease: int, *, timeout: float = 2.0) -> KeyChange:
         return await self._ask(Revoke(lease))
 
     async def put(
         self,
         key: str,
-        value: str,
+        value: str | bytes,
         *,
         lease: int = 0,
         expected_version: int = ANY,
+        expected_index: int = ANY,
         request_id: str = '',
+        timeout: float = 2.0,
     ) -> KeyChange:
-        return await self._ask(Put(key, value.encode(), lease, Expected(expected_version)))
+        data = value.encode() if isinstance(value, str) else value
+        return await self._ask(Put(key, data, lease, Expected(expected_version, expected_index)))
+
+    async def delete(self, key: str, *, expected_index: int, timeout: float = 2.0) -> KeyChange:
+        return await self._ask(Delete(key, Expected(ANY, expected_index)))
 
     async def transaction(
         self, put: Mapping[str, str], *, expected_versions: Mapping[str, int]

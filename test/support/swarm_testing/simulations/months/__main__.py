@@ -40,8 +40,9 @@ def problems(root: Path, days: int, seed: int) -> Iterator[str]:
             for text in (*robot.warnings, *robot.disk.refusals(), *too_large):
                 yield f'day {day}, {name}: {text}'
             roots = robot.runtime, robot.streams, robot.memories, robot.files, robot.mapper.sharing
-            workers = robot.training.worker, swarm.bodies[name].worker.core
+            workers = robot.training.worker, robot.lookout.scout, swarm.bodies[name].worker.core
             tables |= table_sizes(roots + workers)
+            tables |= Counter({'metrics items': robot.metrics.render().count('\n')})
         swarm.power_off()
         if not is_complete:
             history['in memory'].append(tables)

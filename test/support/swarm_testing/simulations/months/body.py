@@ -34,7 +34,7 @@ class RobotBody:
         self._name = name
         self._goals = count(1)
         self.point = PointBody(0, name, start, SPEED_MPS)
-        self.worker = HallRobot(self, name, 1.0, at=start)
+        self.worker = HallRobot(self, name, 1.0, at=start, dock_attempts=1)
 
     @property
     def now_ns(self) -> int:

@@ -23,6 +23,7 @@ _ROWS = {
     'model': r'rollout/.*',
     'shared models': r'models/.*',
     'recordings': r'recordings/.*\.mcap',
+    'backup': r'\.backup/.*',
 }
 
 
@@ -55,6 +56,8 @@ def excesses(folder: Path, values, streams: Mapping[str, StreamSettings]) -> Ite
         'shared models': CHUNKS_BYTES_MAX,
         'recordings': RECORDING_BYTES + _WRITE_BYTES,
     }
+    # A backup stages at most one more copy of the data.
+    bytes_max['backup'] = sum(bytes_max.values()) + sum(map(stream_bound, streams.values()))
     used = dict.fromkeys(bytes_max, 0)
     for path in filter(Path.is_file, folder.rglob('*')):
         name = str(path.relative_to(folder))

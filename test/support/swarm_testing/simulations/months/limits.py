@@ -28,6 +28,7 @@ site:
 subjects:
   sign: {{labels: [stop, go], keep: 4 s}}
   door: {{labels: [stop, go], keep: 4 s, level: agreed}}
+  tank: {{numbers: [height], tolerance: 0.2, keep: 4 s}}
   aisle: {{labels: [stop, go], keep: 4 s, level: fused}}
 streams:
   orders: {{copies: 2, acks: 2}}
@@ -65,6 +66,7 @@ CONSTANTS = {
     'core.log.state.seen_ids': {'BUCKETS': (1, 1, 1), 'BUCKET_GROUPS_MAX': 4},
     'core.log.state.sessions': {'SESSIONS_MAX': 8},
     'features.admin.access.history.key_history': {'KEY_CHANGES_MAX': 12},
+    'features.admin.backup.files': {'RESERVE_BYTES': 1 << 20},
     'features.agreed.protocol.census': {'SHARDS': 2},
     'features.agreed.protocol.messages': {'RECENT_MAX': 3},
     'features.event_log.protocol.producers': {'PRODUCERS_MAX': 2},
@@ -74,6 +76,7 @@ CONSTANTS = {
     'features.fleet.missions.protocol.bounds': {'CLOSED_MAX': 5, 'HISTORY_EVENTS_ADVISED': 20},
     'features.fleet.schedules.runtime': {'PATIENCE_NS': 2_000_000_000},
     'features.fleet.search.protocol.table': {'SEARCHES_MAX': 2, 'QUESTIONS_MAX': 2},
+    'features.fleet.search.scouting.planning': {'QUIET_MS': 1000},
     'features.fleet.tasks.protocol.book': {'ENDED_MAX': 10},
     'features.keyvalue.protocol.watch': {'EVENTS_MAX': 20},
     'features.mapping.objects.map.identities': {'REMEMBERED_MAX': 10},

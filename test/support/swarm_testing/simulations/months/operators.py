@@ -13,10 +13,16 @@ from swarm_consensus.features.admin.access.messages import KeyChangeRequest, Key
 from swarm_consensus.features.admin.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.admin.stations.messages import ItemArrived, RobotHeard
 from swarm_consensus.features.admin.stations.node.gateway.audit import Audit
-from swarm_consensus.features.fleet.charging.protocol.board import HOLDERS
+from swarm_consensus.features.fleet.charging.protocol.board import FAULTS, HOLDERS
 from swarm_consensus.features.fleet.controls.messages import ControlRequest
 from swarm_consensus.features.fleet.dispatch import messages as dispatch
-from swarm_consensus.features.fleet.routes.messages import RouteRequest, RouteResponse
+from swarm_consensus.features.fleet.driving.protocol.calls import CallEnd
+from swarm_consensus.features.fleet.routes.messages import (
+    ObstacleReport,
+    RouteRequest,
+    RouteResponse,
+)
+from swarm_consensus.features.fleet.routes.protocol.obstacles import is_obstacle, obstacles_in
 from swarm_consensus.features.fleet.routes.protocol.operations import (
     CloseFloor,
     FloorClosure,
@@ -24,22 +30,27 @@ from swarm_consensus.features.fleet.routes.protocol.operations import (
 )
 from swarm_consensus.features.fleet.routes.protocol.table import RouteTable
 from swarm_consensus.features.fleet.search import messages as search
-from swarm_consensus.features.fleet.search.protocol.operations import (
-    EndSearch,
-    GiveAnswer,
-    OpenQuestion,
-)
-from swarm_consensus.features.fleet.search.protocol.rows import SeenObject, Viewpoint
+from swarm_consensus.features.fleet.search.protocol.operations import GiveAnswer, OpenQuestion
+from swarm_consensus.features.fleet.search.protocol.rows import SearchPhase, SeenObject, Viewpoint
 from swarm_consensus.features.fleet.search.protocol.table import SearchTable
-from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse, TermsRequest
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.fleet.tasks.protocol.control_values import (
+    AddTaskWithTerms,
+    ConfirmStep,
     OrderRobot,
     RobotAction,
     SetLocation,
+    TaskTerms,
 )
-from swarm_consensus.features.fleet.tasks.protocol.itinerary import TaskPlace
-from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
+    AddTaskWithPlaces,
+    LoadResolution,
+    ResolveTransport,
+    TaskPlace,
+)
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.fleet.tasks.runtime.explain import carrier_absence
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.models.messages import ModelMergeRequest
 from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
@@ -47,7 +58,9 @@ from swarm_consensus.srv import Remember
 from swarm_testing.charging_hall import CHARGERS
 from swarm_testing.key_changes import key_change
 from swarm_testing.keyed_swarm import OPERATOR, stranger_keys
+from swarm_testing.simulations.months.assistant import ask_for_approval
 from swarm_testing.simulations.months.limits import SWARM, WORK_PLACE
+from swarm_testing.simulations.months.programs import ProgramLoop
 from swarm_testing.simulations.months.robot import BROKEN
 from swarm_testing.simulations.months.swarm import NightlySwarm
 from swarm_testing.simulations.months.training import MODEL
@@ -58,6 +71,8 @@ LAPTOP = 'laptop'
 # Two places in the west room, between which the robots take turns to drive.
 GOALS = (4.5, 2.0), (4.5, 6.0)
 AUDITED_CHANGES = 12
+# The charger fails on one day in this many.
+FAULT_DAYS = 4
 
 
 class OperatorWork:
@@ -68,15 +83,19 @@ class OperatorWork:
         self._crew = crew
         self._user = user
         self._day = 0
+        self._driver = crew[0]
         self._last_key_change = None
+        self._loop = ProgramLoop(swarm)
         self._contacts = swarm.virtual.inbox(RobotHeard)
         self._items = swarm.virtual.inbox(ItemArrived)
 
     def begin(self, day: int) -> None:
         """Start the jobs of a day."""
         self._day = day
+        self._driver = self._user.any()
         fleet = self.charge, self.drive, self.close_area, self.control, self.search, self.dispatch
-        for job in (*fleet, self.acknowledge, self.replace_key, self.audit, self.train):
+        admin = self.acknowledge, self.replace_key, self.audit, self.approve
+        for job in (*fleet, self.transport, *admin, self.train):
             self._user.begin(job)
 
     def charge(self) -> Waits:
@@ -84,16 +103,26 @@ class OperatorWork:
         name = self._crew[self._day % len(self._crew)]
         for each, body in self._swarm.bodies.items():
             body.worker.level = 0.1 if each == name else 1.0
-        calls = self._swarm.bodies[name].worker.calls
-        calls.clear()
-        yield f'{name} docks', lambda: 'dock' in calls
+        worker = self._swarm.bodies[name].worker
+        is_faulty = self._day % FAULT_DAYS == FAULT_DAYS - 1
+        worker.ends = {'dock': [CallEnd.ABORTED]} if is_faulty else {}
+        worker.calls.clear()
+        yield f'{name} docks', lambda: 'dock' in worker.calls
+        if is_faulty:
+            key = FAULTS + CHARGERS[0].name
+            yield 'the fault is reported', lambda: self._user.state.keyvalue.get(key)
+            return
         item = self._user.state.keyvalue.get(HOLDERS + CHARGERS[0].name)
         assert item and item.value == name.encode(), f'{name} docks, but the key is {item}'
 
     def drive(self) -> Waits:
-        """Drive one robot across the room. Yesterday's driver has lost its goal, and parks."""
-        body = self._swarm.bodies[self._user.any()]
+        """Drive one robot, which reports an obstacle. Yesterday's driver has lost its goal."""
+        body = self._swarm.bodies[self._driver]
         body.drive_to(GOALS[self._day % len(GOALS)])
+        yield f'{body.point.name} drives', lambda: body.point.held.points
+        x = 9.0 + self._day % 20 / 10
+        self._swarm.world.put(body.point.name, ObstacleReport('', (x, 6.0, x + 0.3, 6.3)))
+        yield 'an obstacle', lambda: obstacles_in(self._user.state.of(RouteTable).view)
         yield f'{body.point.name} arrives', body.has_arrived
 
     def close_area(self) -> Waits:
@@ -106,7 +135,8 @@ class OperatorWork:
             yield from user.changing(RouteResponse, RouteRequest, ReopenFloor(f'works_{day - 1}'))
 
         def has_one() -> bool:
-            return list(user.state.of(RouteTable).view.closures) == [f'works_{day}']
+            closures = user.state.of(RouteTable).view.closures.values()
+            return [x.name for x in closures if not is_obstacle(x)] == [f'works_{day}']
 
         yield 'only one area is closed', has_one
 
@@ -126,14 +156,12 @@ class OperatorWork:
             yield from self._user.changing(TaskResponse, ControlRequest, operation)
 
     def search(self) -> Waits:
-        """Start and cancel a search, and answer a question about an object."""
+        """Answer a question about an object, and search a small area."""
         user, robot = self._user, self._crew[0]
         changing = partial(user.changing, search.SearchChangeResponse, search.SearchChangeRequest)
         about = SeenObject(f'crate_{self._day}', 'crate', 0.6, 2.0 * self._day, 2.0, 0.0)
         question = OpenQuestion(about, Viewpoint(robot, 0, TaskPlace(*WORK_PLACE)), HOUR_MS)
         self._swarm.world.put(robot, search.ScoutUpdate((question,)))
-        started = yield from changing(search.SearchOrder('crate', (1.0, 1.0, 3.0, 3.0)))
-        yield from changing(EndSearch(started.outcome.name))
 
         def names() -> list[str]:
             questions = user.state.of(SearchTable).questions.values()
@@ -141,6 +169,21 @@ class OperatorWork:
 
         yield 'the question is open', names
         yield from changing(GiveAnswer(*names(), 'crate', 'Kim'))
+        started = yield from changing(
+            search.SearchOrder('crate', (1.0, 1.0, 3.0, 3.0)), robot=robot
+        )
+        lookout = self._swarm.robots[robot].lookout
+        looks = set()
+
+        def has_finished() -> bool:
+            for each in lookout.look(self._swarm.world.now_ns):
+                self._swarm.world.put(robot, each)
+            table = user.state.of(SearchTable)
+            looks.update(table.looks)
+            return table.search(started.outcome.name).phase is SearchPhase.FINISHED
+
+        yield 'the search finishes', has_finished
+        assert looks, 'the search had no look'
 
     def dispatch(self) -> Waits:
         """Order a task as the HTTP API does, and find it among the events."""
@@ -150,6 +193,36 @@ class OperatorWork:
         read = dispatch.PageKind.EVENTS, TIMEOUT_NS, '', '', '0'
         events = yield from user.asking(dispatch.WorkReadResponse, dispatch.WorkReadRequest, *read)
         assert f'"{name}"' in events.page, f'no event of {name}'
+
+    def transport(self) -> Waits:
+        """Confirm both steps of a transport, or on every other day cancel it with its load."""
+        user, name = self._user, f'tray_{self._day}'
+        # Both steps are at the goal of today's drive.
+        x, y = GOALS[self._day % len(GOALS)]
+        places = TaskPlace(x, y), TaskPlace(x + 0.2, y)
+        add = AddTaskWithPlaces(AddTask(Task(name, *WORK_PLACE)), places)
+        terms = TaskTerms(self._driver, confirm_pickup=True, confirm_dropoff=True)
+        yield from user.changing(TaskResponse, TermsRequest, AddTaskWithTerms(add, terms))
+
+        core = self._swarm.robots[self._crew[0]].runtime._core
+
+        def waits() -> bool:
+            is_there = not carrier_absence(core, name)
+            return is_there and user.state.controls.awaits_confirmation(user.state.tasks, name)
+
+        changing = partial(user.changing, TaskResponse, robot=self._crew[0])
+        yield f'{name} waits at its pickup', waits
+        yield from changing(TermsRequest, ConfirmStep(name))
+        yield f'{name} waits at its drop-off', waits
+        if self._day % 2:
+            yield from changing(TaskRequest, CancelTask(name))
+            yield from changing(TaskRequest, ResolveTransport(name, LoadResolution.GIVE_UP))
+        else:
+            yield from changing(TermsRequest, ConfirmStep(name))
+
+    def approve(self) -> Waits:
+        program = ask_for_approval(self._swarm, self._user.any(), self._day)
+        yield "the assistant's question", self._loop.start(program)
 
     def acknowledge(self) -> Waits:
         """Let a task fail, and acknowledge the finding."""

@@ -17,10 +17,13 @@ from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade
 from swarm_consensus.core.loop.recording.recorder import RecordedRuntime, file_of
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.loop.values.events import Notice
+from swarm_consensus.core.loop.values.events import Notice, StatusReport
 from swarm_consensus.core.ros.convert import decision_to_message
 from swarm_consensus.core.storage.budget import RobotDisk
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering
+from swarm_consensus.features.admin.backup.node.interface import STAGING_DIRECTORY
+from swarm_consensus.features.admin.metrics.collector import RobotMetrics
+from swarm_consensus.features.admin.metrics.vitals import Vitals
 from swarm_consensus.features.event_log import messages as event_log
 from swarm_consensus.features.event_log.node.services import FOLDER
 from swarm_consensus.features.event_log.node.streams import StreamStore
@@ -34,10 +37,12 @@ from swarm_consensus.features.fleet.missions.node import convert as missions
 from swarm_consensus.features.fleet.routes.messages import RouteSearch
 from swarm_consensus.features.fleet.routes.searches import search
 from swarm_consensus.features.fleet.schedules.messages import WallClockQuery, WallClockTime
+from swarm_consensus.features.fleet.search.messages import ScoutNotification
 from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks import messages as tasks
 from swarm_consensus.features.fleet.tasks.node import convert as task_convert
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.fleet.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.fleet.work_record.messages import RecordRequest
 from swarm_consensus.features.mapping.objects.messages import ObjectPageNotification
@@ -55,6 +60,7 @@ from swarm_consensus.simulation.world import World
 from swarm_testing.object_team import ALL_AROUND, Member
 from swarm_testing.simulations.months.clocks import RobotClocks
 from swarm_testing.simulations.months.limits import MEMORIES, RECORDING_BYTES, STREAM_BYTES
+from swarm_testing.simulations.months.lookout import Lookout
 from swarm_testing.simulations.months.training import ModelTraining, TrainingOutput
 
 # A task fails if its name begins with this.
@@ -124,6 +130,12 @@ class BootedRobot:
             now_ms=clocks.time_ns() // MILLISECOND,
         )
         assert not opened.notice, opened.notice
+        self.incarnation = opened.incarnation
+        shutil.rmtree(folder / STAGING_DIRECTORY, ignore_errors=True)
+        self._vitals = Vitals(clocks.monotonic)
+        self._vitals.begin()
+        self.metrics = RobotMetrics(self._vitals, {'robot': self.name})
+        self.lookout = Lookout(config)
         self.disk = RobotDisk(now_s=clocks.monotonic)
         self.values = values
         self.stream_settings = streams = {
@@ -234,6 +246,13 @@ class BootedRobot:
             case DecisionMade():
                 stamp = Time(sec=time_ns // SECOND)
                 self._publish('decision', decision_to_message(output.decision, stamp))
+                made = output.decision
+                self.metrics.decided(made.level, made.status, made.latency_s)
+            case StatusReport():
+                self._vitals.executor_runs()
+                self._vitals.report(output.status, (), self.values['status_period'])
+            case ScoutNotification():
+                self.lookout.deliver(output)
             case tasks.TaskChanged():
                 self._publish('task_events', task_convert.state_to_message(output.record))
             case MissionNotification() if output.view is not None:
@@ -280,7 +299,8 @@ class BootedRobot:
 
     def report(self) -> None:
         """Send the periodic reports of the worker and the inference node."""
-        self._inputs.append(tasks.WorkerUpdate(Worker(self.name, float(self.name[-1]), 2.0)))
+        worker = Worker(self.name, float(self.name[-1]), 2.0, capabilities=(TRANSPORT,))
+        self._inputs.append(tasks.WorkerUpdate(worker))
         self._report_model()
 
     def _report_model(self) -> None:

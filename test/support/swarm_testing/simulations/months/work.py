@@ -10,11 +10,18 @@ from sensor_msgs.msg import LaserScan
 
 from swarm_consensus.core.base.blobs import chunk_hash, cut
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.decide.beliefs.messages import DecideRequest, DecideResponse
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecideRequest, DecideResponse
+from swarm_consensus.core.decide.values.estimates import measurement_row
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.radio.wire.hashes import numbers_hash
+from swarm_consensus.features.admin.backup.capture import PartCapture
+from swarm_consensus.features.admin.backup.messages import BackupRequest, BackupResponse
+from swarm_consensus.features.admin.backup.node.interface import STAGING_DIRECTORY
+from swarm_consensus.features.admin.backup.part import PartSummary
 from swarm_consensus.features.event_log import channel
 from swarm_consensus.features.event_log.client.methods import _page_from
+from swarm_consensus.features.fleet.controls.messages import ControlRequest
 from swarm_consensus.features.fleet.missions.engine.payload import pack
 from swarm_consensus.features.fleet.missions.messages import MissionRequest, MissionResponse
 from swarm_consensus.features.fleet.missions.protocol.events import MissionStatus
@@ -29,6 +36,7 @@ from swarm_consensus.features.fleet.schedules.protocol.table import (
 from swarm_consensus.features.fleet.schedules.runtime import PATIENCE_NS, ScheduleFeature
 from swarm_consensus.features.fleet.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.control_values import ParkAll
 from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.features.fleet.work_record.messages import FindingsUpdate, RequesterUpdate
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
@@ -52,7 +60,7 @@ from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.work_record.reader import WorkRecordReader
 from swarm_testing.simulations.months.billing import BillingProgram
 from swarm_testing.simulations.months.clocks import DAY_S
-from swarm_testing.simulations.months.limits import MODEL_BYTES, WORK_PLACE
+from swarm_testing.simulations.months.limits import MODEL_BYTES, SWARM, WORK_PLACE
 from swarm_testing.simulations.months.operators import OperatorWork
 from swarm_testing.simulations.months.swarm import NightlySwarm
 from swarm_testing.simulations.months.user import TIMEOUT_NS, CrewUser
@@ -96,9 +104,9 @@ class DailyWork:
     def jobs(self) -> list[Callable[[], None]]:
         """Return the jobs of a day: the changes in a random order, and then the reads."""
         changes = [self.count, self.decide, self.tune, self.lease, self.stream, self.see]
-        changes += [self.push, self.stop, self.order, self.missions]
+        changes += [self.push, self.stop, self.order, self.missions, self.measure]
         self._swarm.random.shuffle(changes)
-        reads = [self.recall, self.read_record, self.read_count]
+        reads = [self.recall, self.read_record, self.read_count, self.scrape]
         return [
             self.elect,
             self.operate,
@@ -107,6 +115,8 @@ class DailyWork:
             self.capture,
             self.schedule,
             *reads,
+            self.back_up,
+            self.park,
         ]
 
     def elect(self) -> None:
@@ -114,6 +124,8 @@ class DailyWork:
         self._swarm.run(1.0)
         self._user.change(KeyValueResponse, KeyValueRequest, Put('day', b'%d' % self.day))
         assert virtual.leader
+        if self.day:
+            self._user.change(TaskResponse, ControlRequest, ParkAll(False))
 
     def operate(self) -> None:
         self._operators.begin(self.day)
@@ -158,6 +170,18 @@ class DailyWork:
                     virtual.believe(robot, 0.99, 0.01, subject=subject)
         for key in keys:
             self._user.response(key, DecideResponse)
+
+    def measure(self) -> None:
+        """Agree on the numbers of a new instance, and of one that returns each day."""
+        virtual, keys = self._swarm.virtual, []
+        row = measurement_row([float(self.day)], [0.02])
+        for subject in ('tank/main', f'tank/barrel_{self.day}'):
+            for robot in self._swarm.robots:
+                self._swarm.world.put(robot, BeliefSeen(subject, numbers_hash(['height']), row, 0))
+            keys.append(virtual.request(self._user.any(), DecideRequest, subject, 1, TIMEOUT_NS))
+        for key in keys:
+            choice = self._user.response(key, DecideResponse).decision.choice
+            assert choice.startswith(f'height={self.day}.0'), choice
 
     def tune(self) -> None:
         subjects = json.dumps({'sign': {'confidence': 0.7 + self.day % 10 / 100}}).encode()
@@ -297,6 +321,30 @@ class DailyWork:
     def _has_started_today(self) -> bool:
         today = utc_text(self._swarm.clocks.wall_ns() // MILLISECOND).partition('T')[0]
         return self._user.state.of(ScheduleTable).rows['round'].last.startswith(f'round@{today}')
+
+    def scrape(self) -> None:
+        for name, robot in self._swarm.robots.items():
+            page = robot.metrics.render()
+            assert f'swarm_consensus_live{{robot="{name}"}} 1.0' in page, page
+
+    def back_up(self) -> None:
+        """Capture one robot's part. On every other day, the night interrupts the backup."""
+        robot = self._swarm.robots[self._user.any()]
+        response = self._user.ask(BackupResponse, BackupRequest, True, TIMEOUT_NS, robot=robot.name)
+        staging = robot.folder / STAGING_DIRECTORY
+        capture = PartCapture(robot.folder, staging, SWARM, robot.name, robot.incarnation)
+        capture.stage(response).result()
+        assert isinstance(capture.outcome, PartSummary), capture.outcome
+        if self.day % 2:
+            return
+        size = capture.outcome.size
+        assert capture.read(0, size, len).result() == size
+        capture.close()
+        capture._thread.shutdown()
+
+    def park(self) -> None:
+        """Park all robots for the night; `elect` releases them."""
+        self._user.change(TaskResponse, ControlRequest, ParkAll(True, f'end of day {self.day}'))
 
     def recall(self) -> None:
         """Find the note of the first day, and a decision of today."""
