@@ -1,4 +1,4 @@
-"""Name normalization for restrictive rules."""
+"""Name normalization for restrictive rules, and the validation of new names."""
 
 from __future__ import annotations
 
@@ -17,3 +17,10 @@ def folded(name: str) -> str:
     """
     plain = unicodedata.normalize('NFKC', unicodedata.normalize('NFKC', name).casefold())
     return ''.join(char for char in plain if unicodedata.category(char)[0] not in 'CPZ')
+
+
+def name_refusal(name: str, what: str = 'the name') -> str:
+    """Return why a new name would be invisible in a list, or look like another one; or ''."""
+    if all(unicodedata.category(char)[0] in 'CZ' for char in name):
+        return f'{what} is blank' if name else f'{what} is empty'
+    return f'{what} begins or ends with a space' if name != name.strip() else ''

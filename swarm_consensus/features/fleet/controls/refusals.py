@@ -38,7 +38,7 @@ def change_refusal(core: Core, request: ControlRequest) -> str:
 def _order_refusal(core: Core, order: OrderRobot) -> str:
     chargers = [each.name for each in locations_of(core) if each.charger]
     if order.action is RobotAction.CHARGE and not chargers:
-        return 'the site has no charger'
+        return 'the site has no charger; set `charger: true` for one of `site.locations`'
     if order.place is not None and order.place.location in chargers:
         return f'the robot would block {order.place.location}; send it to charge instead'
     # The order of a former member can still be ended.

@@ -46,7 +46,10 @@ from swarm_consensus.features.fleet.tasks.protocol.directive import ParkingState
 from swarm_consensus.features.fleet.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.fleet.tasks.protocol.operations import TaskResultStatus
 from swarm_consensus.features.fleet.tasks.runtime.commands import CONTROLS
-from swarm_consensus.features.fleet.tasks.runtime.explain import confirmation_refusal
+from swarm_consensus.features.fleet.tasks.runtime.explain import (
+    carrier_absence,
+    confirmation_refusal,
+)
 from swarm_consensus.features.fleet.tasks.runtime.locations import locations_of
 from swarm_consensus.features.keyvalue.protocol.operations import Event
 
@@ -233,9 +236,10 @@ class ControlFeature(Feature):
         for name in book.carried_tasks():
             if not book.live[name].holders:
                 awaits = self._state.controls.awaits_confirmation(book, name)
-                yield TaskOutlook(
-                    name, UNKNOWN, book.step_of(name) if awaits else '', unresolved=True
-                )
+                # A confirmation is refused while the robot is away.
+                may_confirm = awaits and not carrier_absence(self._core, name)
+                step = book.step_of(name) if may_confirm else ''
+                yield TaskOutlook(name, UNKNOWN, step, unresolved=True)
 
     def _signals(self) -> Iterator[AwaitedSignals]:
         state = self._state

@@ -8,6 +8,7 @@ import re
 import msgspec
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
+from swarm_consensus.core.base.names import name_refusal
 from swarm_consensus.core.base.reasons import EXPIRED, TOO_MANY_WAIT
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.values.types import Status
@@ -109,7 +110,8 @@ class DispatchFeature(Feature):
         if len(self._pending) >= WAITING_MAX:
             return TOO_MANY_WAIT
         if isinstance(request, DispatchRequest):
-            return '' if request.name else 'the name is empty'
+            code_refusal = request.code and name_refusal(request.code, 'the name of the code')
+            return name_refusal(request.name) or code_refusal
         if request.kind is PageKind.EVENTS:
             # A robot that lags would take a new id for one that a restore has undone.
             if not request.linearizable:

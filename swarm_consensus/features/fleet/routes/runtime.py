@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.base.geometry.types import Point, point_to_metres
+from swarm_consensus.core.base.names import name_refusal
 from swarm_consensus.core.base.units import SECOND, to_mm
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.interface.core import Core
@@ -214,6 +215,8 @@ class RouteFeature(Feature):
             return ''
         if refusal := self._runner.refusal():
             return refusal
+        if isinstance(request.operation, ops.CloseFloor):
+            return name_refusal(request.operation.closure.name)
         # All robots would wait for a robot whose name is misspelled.
         known = self._core.config.robot, *self.view.routes, *self.view.manual
         if isinstance(request.operation, ops.SetManual) and request.operation.robot not in known:

@@ -91,6 +91,9 @@ def run(arguments: argparse.Namespace) -> int:
     definition = {key: option for key, option in options.items() if option is not None}
     for text in surprises(definition.get('cron', ''), definition.get('time_zone', '')):
         print(f'warning: {text}', file=sys.stderr)
+    if (every := definition.get('every', '').strip()).isdecimal() and int(every):
+        text = f'--every {every} means seconds; write a unit, such as {every}s or {every}min'
+        print(f'warning: {text}', file=sys.stderr)
 
     async def request(client: Any) -> int:
         if action == 'list':
@@ -99,6 +102,8 @@ def run(arguments: argparse.Namespace) -> int:
             answer = await _trigger(client.schedules, name, timeout)
         elif action == 'create':
             answer = await client.schedules.create(name, definition, timeout=timeout)
+            if answer.done and answer.reason:
+                print(escaped(f'warning: {answer.reason}'), file=sys.stderr)
         else:
             answer = await getattr(client.schedules, action)(name, timeout=timeout)
         return exit_code(answer)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from swarm_consensus.core.base.names import name_refusal
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import MILLISECOND, MINUTE_S, MS_PER_S, SECOND
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.log.proposals import OperationKind
 from swarm_consensus.core.loop.interface.core import Core
@@ -41,6 +44,7 @@ from swarm_consensus.features.fleet.schedules.protocol.table import (
 from swarm_consensus.features.fleet.schedules.settings import SchedulesSettings
 from swarm_consensus.features.fleet.schedules.stuck_runs import StuckRuns
 from swarm_consensus.features.fleet.schedules.task_dates import DateKeeper
+from swarm_consensus.features.fleet.tasks.runtime.requests import off_map_text
 
 # A robot reads its wall clock at this interval, and a voter also sends it.
 READING_INTERVAL_NS = 2 * SECOND
@@ -89,6 +93,9 @@ class ScheduleFeature(Feature):
         self._proposed: set[str] = set()
         # Since when each problem has lasted, by the code of its finding.
         self._problem_since_ns: dict[str, int] = {}
+        # The warning for each creation that is under way, by the key of its request.
+        self._warnings: dict[int, str] = {}
+        self._creation = replace(CHANGE, response=self._creation_response)
 
     @property
     def _table(self) -> table.ScheduleTable:
@@ -109,8 +116,34 @@ class ScheduleFeature(Feature):
                 core.sender.offer(reading)
         elif isinstance(request, messages.ScheduleListRequest):
             outputs.append(self.listing(request.key, now_ns))
+        elif isinstance(new := request.operation, table.DefineSchedule):
+            self._warnings[request.key] = self._spec_warning(new.spec)
+            refusal = name_refusal(new.name)
+            if new.spec.mission:
+                refusal = refusal or name_refusal(new.spec.mission, 'the name of the mission')
+            core.proposals.request(self._creation, request, now_ns, outputs, refusal)
         else:
             core.proposals.request(CHANGE, request, now_ns, outputs)
+
+    def _spec_warning(self, spec: table.ScheduleSpec) -> str:
+        """Return why the work of a schedule may never be done. Other robots may know better."""
+        if spec.task is not None:
+            texts = (off_map_text(self._core, place) for place in spec.task.places)
+            return '; '.join(filter(None, texts))
+        registry = self._core.arguments.get('missions')
+        known = tuple(registry.missions) if registry else ()
+        if spec.mission in known:
+            return ''
+        return (
+            f"its missions wait for a robot that has the code '{spec.mission}'; robot "
+            f'{self._core.config.robot} has: {", ".join(known) or "none"}'
+        )
+
+    def _creation_response(
+        self, key: int, status: Status, reason: str, outcome: table.ScheduleOutcome | None
+    ) -> Output:
+        warning = self._warnings.pop(key, '')
+        return CHANGE.response(key, status, reason or warning, outcome)
 
     def receive(
         self, receipt: Receipt[object], message: ClockReading, now_ns: int, outputs: list[Output]

@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Awaitable, Callable
+from datetime import datetime
 from functools import partial
+import json
 import math
 import sys
+import time
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus.core.base.units import MINUTE_S
 from swarm_consensus.core.client.cli.arguments import (
     date_time,
     metres,
@@ -44,6 +48,7 @@ _EXIT_MISUSE = 2
 _EXIT_NOT_DONE = 3
 _EXIT_END_UNKNOWN = 4
 
+_DATES_PAGE = 200
 _STEPS = (PICKUP, DROPOFF)
 _LIMITS = {'--opens': 'earliest start', '--closes': 'latest start', '--deadline': 'latest end'}
 _DONE = {
@@ -137,7 +142,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add.add_argument('--wait-timeout', type=seconds, help='like --wait, for at most these seconds')
     cancel.add_argument('task')
-    cancel.add_argument('why', nargs='?', default='', help='reason to record for the cancellation')
+    cancel.add_argument('why', nargs='?', default=argparse.SUPPRESS, help='the same as --why')
+    cancel.add_argument('--why', default='', help='reason to record for the cancellation')
     confirm.add_argument('task')
     confirm.add_argument('--step', choices=_STEPS, help='confirm only this step')
     resolve.add_argument('task')
@@ -156,13 +162,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     listing.add_argument('--prefix', default='', help='only names with this prefix')
 
 
-def row(state: TaskState, why: str = '', itinerary: Itinerary | None = None) -> str:
+def row(
+    state: TaskState, why: str = '', itinerary: Itinerary | None = None, dates: str = ''
+) -> str:
     """Format a task and its explanation as one line."""
     who = ', '.join(state.holders or state.robots) or '-'
     places = itinerary_text(itinerary) if itinerary else ''
     # The text of the places ends with where the load is, which a reason may repeat.
     reasons = [each for each in (why, state.reason) if not places.endswith(each)]
-    details = '; '.join(each for each in (places, *reasons) if each)
+    details = '; '.join(each for each in (places, dates, *reasons) if each)
     line = f'{state.status.name:<9} {state.task}  {who}'
     return f'{line}  {details}' if details else line
 
@@ -185,6 +193,8 @@ def run(arguments: argparse.Namespace) -> int:
     if problem := _misuse(arguments):
         print(problem, file=sys.stderr)
         return _EXIT_MISUSE
+    if arguments.action == 'list':
+        return ask(arguments, partial(_list, arguments))
     question = _QUESTIONS[arguments.action]
     waits = arguments.action == 'add' and (arguments.wait or arguments.wait_timeout is not None)
     done = '' if waits else _DONE.get(arguments.action, '').format(arguments.task)
@@ -308,7 +318,8 @@ async def _resolve(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     return exit_code(outcome)
 
 
-async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
+async def _list(arguments: argparse.Namespace, swarm: Any) -> int:
+    client: AsyncioTasks = swarm.tasks
     after = ''
     more = True
     # Once the robot has failed to explain a page, the later pages do not ask again.
@@ -328,6 +339,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         states = page.tasks
         texts = TaskTexts({})
         itineraries: dict[str, Itinerary] = {}
+        dates: dict[str, str] = {}
         if explains and (arguments.task or not all(state.status.ended for state in page.tasks)):
             asked = client.explain(
                 arguments.task, prefix=arguments.prefix, after=after, timeout=arguments.timeout
@@ -337,6 +349,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             if explains:
                 texts = TaskTexts.of(found.tasks)
                 itineraries = {each.task: each for each in found.itineraries}
+                dates = await _dates(arguments, swarm, after, states[-1].task)
             if found.more and found.tasks:
                 # A busy robot explains fewer tasks than it lists.
                 states = tuple(x for x in states if x.task <= found.tasks[-1].task) or states
@@ -344,10 +357,46 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
                 print(escaped(f'tasks are not explained: {found.reason}'), file=sys.stderr)
         for state in states:
             why = texts.why(state.task, state.status, state.holders)
-            print(escaped(row(state, why, itineraries.get(state.task))))
+            print(escaped(row(state, why, itineraries.get(state.task), dates.get(state.task, ''))))
         more = page.more or len(states) < len(page.tasks)
         after = states[-1].task if states else ''
     return 0
+
+
+async def _dates(
+    arguments: argparse.Namespace, swarm: Any, after: str, last: str
+) -> dict[str, str]:
+    """Return the time limits of the live tasks up to the name `last`, in local time."""
+    from swarm_consensus.srv import ReadWork
+
+    dates: dict[str, str] = {}
+    while after < last:
+        found = await swarm.dispatch.read(
+            ReadWork.Request.TASKS,
+            arguments.task,
+            prefix=arguments.prefix,
+            after=after,
+            count_max=_DATES_PAGE,
+            linearizable=False,
+            timeout=arguments.timeout,
+        )
+        if not found.status.answered:
+            print(escaped(f'dates are not shown: {found.reason}'), file=sys.stderr)
+            break
+        page = json.loads(found.page)
+        dates |= {each['name']: _dates_text(each) for each in page['items'] if not each['ended']}
+        after = page['items'][-1]['name'] if page['more'] else last
+    return dates
+
+
+def _dates_text(task: dict[str, Any]) -> str:
+    texts = []
+    for flag, limit in _LIMITS.items():
+        if (ahead_s := task[f'{flag.removeprefix("--")}_in']) is not None:
+            # The log's clock is exact only to about a second, so 06:00 must not become 05:59.
+            minute = round((time.time() + ahead_s) / MINUTE_S)
+            texts.append(f'{limit} {datetime.fromtimestamp(minute * MINUTE_S):%F %H:%M}')
+    return '; '.join(texts)
 
 
 _QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioTasks], Awaitable[int]]] = {
@@ -355,5 +404,4 @@ _QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioTasks], Awaitable[int
     'cancel': _cancel,
     'confirm': _confirm,
     'resolve': _resolve,
-    'list': _list,
 }

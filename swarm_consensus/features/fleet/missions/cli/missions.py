@@ -40,7 +40,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         below.add_argument('mission', help='name of the mission')
     signal.add_argument('name', help='name of the signal')
     signal.add_argument('payload', nargs='?', default='null', help='payload of the signal, as JSON')
-    cancel.add_argument('reason', nargs='?', default='asked to end by hand')
+    cancel.add_argument('reason', nargs='?', default=argparse.SUPPRESS, help='the same as --why')
+    cancel.add_argument(
+        '--why', dest='reason', default='asked to end by hand', help='reason to record'
+    )
     query.add_argument('name', help='name of the query')
     query.add_argument('argument', nargs='?', default='null', help='argument of the query, as JSON')
 

@@ -64,6 +64,7 @@ from swarm_consensus.features.fleet.missions.runtime.requests import MISSIONS, M
 from swarm_consensus.features.fleet.missions.runtime.robots import MissionRobots
 from swarm_consensus.features.fleet.missions.runtime.steps import StepReporter
 from swarm_consensus.features.fleet.missions.runtime.trials import ReplayTrials
+from swarm_consensus.features.fleet.missions.runtime.unclaimed import UnclaimedMissions
 from swarm_consensus.features.fleet.missions.settings import MissionSettings
 from swarm_consensus.features.fleet.missions.watches import MissionObserver
 from swarm_consensus.features.fleet.tasks.protocol.control_values import (
@@ -216,6 +217,7 @@ class MissionFeature(Feature):
         self._claiming: set[str] = set()
         self._has_code = bool(registry.missions or registry.activities)
         self._last_resort = LastResort(core)
+        self._unclaimed = UnclaimedMissions(core)
         # Missions for which this robot is the worker or has work to do.
         self._mine: set[str] = set()
         self._replayed = 0
@@ -310,7 +312,10 @@ class MissionFeature(Feature):
             row = missions.running.get(mission)
             if row is None:
                 self._let_go(mission)
-            elif self._has_code:
+                continue
+            if self._unclaimed.review(row, now_ns):
+                self._unfinished[mission] = None
+            if self._has_code:
                 self._review(row, now_ns, outputs)
             else:
                 self._review_without_code(row, now_ns, outputs)
@@ -571,6 +576,7 @@ class MissionFeature(Feature):
         self._robots.drop(mission)
         self._trials.forget(mission)
         self._last_resort.forget(mission)
+        self._unclaimed.forget(mission)
 
 
 def _names(signals: Iterable[object]) -> tuple[str, ...]:

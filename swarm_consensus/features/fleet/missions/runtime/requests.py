@@ -6,6 +6,7 @@ from collections.abc import Callable
 import dataclasses
 from dataclasses import replace
 
+from swarm_consensus.core.base.names import name_refusal
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.proposals import OperationKind, Proposals
@@ -131,7 +132,7 @@ class MissionRequests:
             # The original of a retry has ended the wait.
             if not (request.request_id and self._state.is_duplicate(request.request_id)):
                 self._warnings[request.key] = self._warning(operation)
-        self._proposals.request(kind, request, now_ns, outputs)
+        self._proposals.request(kind, request, now_ns, outputs, _name_refusal(operation))
 
     def _warning(self, signal: Signal) -> str:
         """Return a warning if a mission is not known to wait for a signal, else ''."""
@@ -238,6 +239,13 @@ class MissionRequests:
         finally:
             if own:
                 interpreter.close()
+
+
+def _name_refusal(operation: Operation) -> str:
+    # The table refuses empty names with a result of its own.
+    if not (isinstance(operation, BeginMission) and operation.mission and operation.name):
+        return ''
+    return name_refusal(operation.mission) or name_refusal(operation.name, 'the name of the code')
 
 
 def _awaited_text(signals: MissionSignals) -> str:

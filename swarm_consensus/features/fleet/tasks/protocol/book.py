@@ -345,26 +345,20 @@ class TaskBook:
         if operation.resolution is LoadResolution.DELIVERED:
             load = LoadState.DELIVERED
             then = TaskStatus.DONE
-            text = 'the load was delivered'
         elif operation.resolution is LoadResolution.GIVE_UP:
             load = LoadState.ABANDONED
             then = TaskStatus.CANCELLED if trip.cancelled else TaskStatus.FAILED
-            text = 'the transport is given up'
         elif operation.resolution is LoadResolution.ON_ROBOT:
             trip = replace(trip, cancelled=False)
             load = LoadState.ON_ROBOT
             then = TaskStatus.OPEN
-            text = f'the load is on {trip.carrier}'
         else:
-            pickup, dropoff = trip.places
             if operation.resolution is LoadResolution.AT_PLACE:
-                pickup = operation.place
-                trip = replace(trip, places=(pickup, dropoff))
+                trip = replace(trip, places=(operation.place, trip.places[1]))
             load = LoadState.WAITING
             then = TaskStatus.OPEN
-            text = f'the load is at {pickup.title}'
         record = self._set_load(replace(record, failures=0), trip, load)
-        self._stop(record, then, operation.reason or f'a person says that {text}')
+        self._stop(record, then, operation.reason_for(trip))
 
     def _begin_entry(self, index: int, now_ms: int) -> None:
         self._index = index

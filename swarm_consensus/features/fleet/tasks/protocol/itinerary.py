@@ -185,5 +185,16 @@ class ResolveTransport:
     place: TaskPlace = TaskPlace(0.0, 0.0)
     reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)] = ''
 
+    def reason_for(self, trip: Itinerary) -> str:
+        """Return the reason that the task gets."""
+        text = {
+            LoadResolution.AT_PICKUP: f'the load is at {trip.places[0].title}',
+            LoadResolution.AT_PLACE: f'the load is at {self.place.title}',
+            LoadResolution.DELIVERED: 'the load was delivered',
+            LoadResolution.GIVE_UP: 'the transport is given up',
+            LoadResolution.ON_ROBOT: f'the load is on {trip.carrier}',
+        }[self.resolution]
+        return self.reason or f'a person says that {text}'
+
 
 ItineraryOperation = AddTaskWithPlaces | ResolveTransport

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.names import name_refusal
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.log.proposals import OperationKind
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.problems import did_you_mean
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.messages import (
     TaskChange,
     TaskChangeRequest,
     TasksRequest,
     TasksResponse,
 )
+from swarm_consensus.features.fleet.tasks.protocol.addition import AddOperation, addition_of
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
 from swarm_consensus.features.fleet.tasks.protocol.control_values import (
     AddTaskWithTerms,
@@ -19,9 +23,12 @@ from swarm_consensus.features.fleet.tasks.protocol.control_values import (
 )
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
     AddTaskWithPlaces,
+    LoadResolution,
     ResolveTransport,
+    TaskPlace,
 )
 from swarm_consensus.features.fleet.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
     AddTaskAtObject,
     AddTaskWithData,
 )
@@ -62,17 +69,45 @@ def propose_change(
     # A retry gets the result of its first attempt.
     if isinstance(operation, ConfirmStep) and not core.state.is_duplicate(request.request_id):
         reason = reason or confirmation_refusal(core, operation.task)
+    if isinstance(operation, ResolveTransport):
+        request = replace(request, operation=_with_cancellation(core, operation))
     core.proposals.request(kind, request, now_ns, outputs, reason)
 
 
+def _with_cancellation(core: Core, resolve: ResolveTransport) -> ResolveTransport:
+    """Keep the reason of a cancellation, which the reason of the resolution would replace."""
+    book = with_tasks(core.state).tasks
+    record = book.live.get(resolve.task)
+    trip = book.itineraries.get(resolve.task)
+    if record is None or trip is None or not trip.cancelled or record.reason == 'cancelled':
+        return resolve
+    if resolve.resolution is LoadResolution.ON_ROBOT:
+        return resolve
+    cancelled = f'; it was cancelled: {record.reason}'
+    room = max(REASON_CHARACTERS_MAX - len(cancelled), REASON_CHARACTERS_MAX // 2)
+    reason = resolve.reason_for(trip)[:room] + cancelled
+    return replace(resolve, reason=reason[:REASON_CHARACTERS_MAX])
+
+
 def _content_refusal(core: Core, operation: TaskChange) -> str:
-    """Return why the data or the robot of a new task is invalid, or ''."""
+    """Return why the name, data or robot of a new task, or a load's place, is invalid; or ''."""
     if isinstance(operation, AddTaskWithTerms):
         robot = operation.terms.robot
-        return size_refusal(core, operation.add.data) or (robot and robot_refusal(core, robot))
-    if isinstance(operation, AddTaskWithData | AddTaskAtObject | AddTaskWithPlaces):
-        return size_refusal(core, operation.data)
+        return _content_refusal(core, operation.add) or (robot and robot_refusal(core, robot))
+    if isinstance(operation, AddOperation):
+        new = addition_of(operation)
+        return name_refusal(new.add.task.task) or size_refusal(core, new.data or b'')
+    if isinstance(operation, ResolveTransport) and operation.resolution is LoadResolution.AT_PLACE:
+        return off_map_text(core, operation.place)
     return ''
+
+
+def off_map_text(core: Core, place: TaskPlace) -> str:
+    """Return that a place is outside the map of the site, or ''."""
+    site = core.config.of(SiteSettings).site
+    if site is None or site.floor.contains((place.x, place.y)):
+        return ''
+    return f'{place.title} is outside the map of the site'
 
 
 def robot_refusal(core: Core, robot: str) -> str:

@@ -9,6 +9,11 @@ from swarm_testing.finding_codes import produces
 from swarm_consensus.features.fleet.controls.messages import ConfirmButton
 from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TermsRequest
 from swarm_consensus.features.fleet.tasks.protocol.control_values import ConfirmStep
+from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
+    LoadResolution,
+    ResolveTransport,
+    TaskPlace,
+)
 from swarm_consensus.features.fleet.tasks.protocol.operations import CancelTask
 from swarm_consensus.features.fleet.tasks.shift.protocol.figures import PERSON, WORKING
 
@@ -85,6 +90,8 @@ def test_cancelled_transport_needs_its_load_resolved_and_a_new_pickup_waits_agai
     assert depot.change(TaskRequest, CancelTask('tray')) and not depot.confirm('tray')
     assert depot.run(10, lambda: 'load-waiting' in depot.findings())
     assert depot.doing('robot_1').activity == 'needs_person'
+    elsewhere = ResolveTransport('tray', LoadResolution.AT_PLACE, TaskPlace(400.0, 2.0))
+    assert 'outside the map' in depot.ask(TaskRequest, elsewhere, '', TIMEOUT_NS).reason
     assert depot.resolve('tray', 'GIVE_UP') and depot.status('tray') == 'CANCELLED'
     assert depot.doing('robot_1').activity == 'free'
 
@@ -115,6 +122,7 @@ def test_step_is_not_confirmed_while_the_robot_is_away(right_of_way):
     assert depot.run(150, lambda: is_at(depot, 'dock'))
     depot.run(20)
     assert depot.doing('robot_1').activity == 'charging'
+    assert [(each.confirm, each.unresolved) for each in depot.listing().tasks] == [('', True)]
     assert 'west_1' in depot.why('tray') and 'when it has returned' in depot.why('tray')
     assert 'wait until the robot has returned' in depot.findings()['confirmation-overdue']
     response = depot.ask(TermsRequest, ConfirmStep('tray'), '', TIMEOUT_NS)

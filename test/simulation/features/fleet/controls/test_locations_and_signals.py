@@ -3,10 +3,20 @@
 from swarm_testing.depot import TIMEOUT_NS, Depot
 
 from swarm_consensus.features.fleet.controls.messages import ControlRequest
+from swarm_consensus.features.fleet.dispatch.messages import DispatchRequest
 from swarm_consensus.features.fleet.missions.messages import MissionRequest
 from swarm_consensus.features.fleet.missions.protocol.operations import BeginMission, Signal
+from swarm_consensus.features.fleet.routes.messages import RouteRequest
+from swarm_consensus.features.fleet.routes.protocol.operations import CloseFloor, FloorClosure
+from swarm_consensus.features.fleet.schedules.definition import spec_of
+from swarm_consensus.features.fleet.schedules.entry import ScheduleSettings
 from swarm_consensus.features.fleet.schedules.messages import ScheduleRequest
-from swarm_consensus.features.fleet.schedules.protocol.table import ScheduleAction, UpdateSchedule
+from swarm_consensus.features.fleet.schedules.protocol.table import (
+    DefineSchedule,
+    ScheduleAction,
+    UpdateSchedule,
+)
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.protocol.control_values import SetLocation
 from swarm_consensus.features.fleet.tasks.protocol.itinerary import TaskPlace
 
@@ -34,6 +44,20 @@ def test_users_of_a_location_are_named_and_a_schedule_follows_its_move():
     assert [each.task.x_m for each in depot.state.tasks.live.values()] == [2.5, 3.0]
     assert not locate(depot, 'west_1', None, force=True)
     assert not locate(depot, 'west_1', (4.0, 3.0), is_new=True)
+
+
+def test_new_work_needs_a_visible_name_and_a_schedule_off_the_map_warns():
+    depot = Depot(1)
+    for name in (' ', '\N{ZERO WIDTH SPACE}', 'job ', '\tjob'):
+        assert not depot.add(name, 'west_1') and not depot.add(name, 'west_1', robot='robot_1')
+        order = depot.ask(DispatchRequest, name, '', '{"at": "west_1"}', '', TIMEOUT_NS)
+        assert order.reason.startswith('the name ')
+    area = CloseFloor(FloorClosure('spill ', (1000, 1000), (2000, 2000), area=True))
+    assert 'with a space' in depot.ask(RouteRequest, area, '', TIMEOUT_NS).reason
+    settings = ScheduleSettings(every=60.0, at='400, 2')
+    schedule = DefineSchedule('far', spec_of('far', settings, SiteSettings()))
+    response = depot.ask(ScheduleRequest, schedule, '', TIMEOUT_NS)
+    assert response.status.answered and response.reason.endswith('outside the map of the site')
 
 
 def test_mission_names_its_signal_and_finds_a_new_location_after_a_restore():

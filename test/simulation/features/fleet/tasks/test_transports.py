@@ -127,7 +127,7 @@ def test_cancelled_transport_keeps_its_load_until_a_person_resolves_it(said, sta
     site = held_at('dropoff')
     resolve = ResolveTransport('t', LoadResolution[said], TaskPlace(4.0, 0.0))
     assert 'cancel it first' in site.ask(resolve).reason
-    site.ask(CancelTask('t'))
+    site.ask(CancelTask('t', 'wrong pallet'))
     site.workers['r1'].frozen = ''
     site.work(3)
     assert site.loads.at == {'t': 'r1'} and 'cancelled' in findings(site)[0]
@@ -135,6 +135,7 @@ def test_cancelled_transport_keeps_its_load_until_a_person_resolves_it(said, sta
     site.work(3)
     record = site.state.tasks.record('t')
     assert (record.status.name, record.task.x_m) == (status, x)
+    assert record.reason.endswith('; it was cancelled: wrong pallet') == (said != 'ON_ROBOT')
     assert not site.state.tasks.loads and not site.state.keyvalue.get('swarm_consensus/tasks/t')
 
 

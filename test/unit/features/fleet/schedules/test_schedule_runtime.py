@@ -15,12 +15,16 @@ from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.storage.generation import restored_generation
 from swarm_consensus.features.fleet.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.missions.messages import MissionRequest, MissionResponse
+from swarm_consensus.features.fleet.missions.protocol.events import TimerStarted
+from swarm_consensus.features.fleet.missions.protocol.operations import AppendCommands
 from swarm_consensus.features.fleet.schedules import definition
 from swarm_consensus.features.fleet.schedules.messages import (
     ScheduleListRequest,
     ScheduleListResponse,
 )
 from swarm_consensus.features.fleet.schedules.protocol import table
+from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.fleet.tasks.protocol.operations import CancelTask
 from swarm_consensus.simulation.in_process import START_S
@@ -62,10 +66,24 @@ def test_overlap_policies(policy, begun, live, skipped):
 @pytest.mark.slow
 def test_cancel_other_waits_for_the_end_of_the_mission():
     driver = started("round: {every: 10 s, mission: m, input: '[1, 2]', overlap: cancel_other}")
+    # Once a mission has issued a command, only its code can end it.
+    sleep = AppendCommands(*ids(20), 0, 0, 1, (TimerStarted(1, 1000 * DAY_S),))
+    driver.ask(MissionRequest, MissionResponse, sleep, '', SECOND)
     driver.swarm.run_to(45)
     (mission,) = driver.state().missions.rows()
     assert mission.cancel_asked and mission.history[0].event.input == b'[1,2]'
     assert (driver.row().buffered, driver.row().skipped) == (*ids(40), 1)
+
+
+def test_new_schedule_needs_a_visible_name_and_warns_of_an_unknown_mission():
+    driver = ScheduleDriver('')
+    settings = definition.settings_from_json('{"every": "1 h", "mission": "inspekt"}')
+    spec = definition.spec_of('round', settings, SiteSettings())
+    for name in (' ', 'round '):
+        response = driver.change(table.DefineSchedule(name, spec))
+        assert response.status is Status.REFUSED and response.reason.startswith('the name ')
+    response = driver.change(table.DefineSchedule('round', spec))
+    assert response.status is Status.DECIDED and "has the code 'inspekt'" in response.reason
 
 
 @pytest.mark.slow

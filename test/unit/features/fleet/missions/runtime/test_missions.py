@@ -553,3 +553,26 @@ def test_schedule_to_start_timeout_applies_to_every_attempt() -> None:
     swarm.world.crash('r3')
     assert missions.finish('m', 30) is COMPLETED
     assert result(missions.events('m')) == b'true', 'nobody knows how far it came'
+
+
+@pytest.mark.parametrize('registry', [code, lambda robot: Registry()])
+def test_mission_without_code_can_be_cancelled_and_forgotten(registry: Any) -> None:
+    swarm = VirtualSwarm(missions=registry)
+    missions = MissionDriver(swarm)
+    swarm.elect()
+    missions.begin('r1', 'misspelt', 'ten_stops')
+    missions.begin('r1', 'waits', 'ten_stops')
+    refused = [missions.begin('r1', *each) for each in ((' ', 'nap'), ('m ', 'nap'), ('m', 'nap '))]
+    swarm.run(1)
+    assert [swarm.response(key, MissionResponse).reason for key in refused] == [
+        'the name is blank',
+        'the name begins or ends with a space',
+        'the name of the code begins or ends with a space',
+    ]
+    missions.cancel('r2', 'misspelt', 'a typo')
+    assert missions.finish('misspelt', 10) is MissionStatus.CANCELLED
+    assert missions.events('misspelt')[-1].message == 'a typo'
+    missions.ask('r1', ForgetMission('misspelt'))
+    swarm.run(1)
+    assert missions.row('misspelt') is None
+    assert missions.status_of('waits') is MissionStatus.RUNNING

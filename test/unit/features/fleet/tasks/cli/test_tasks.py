@@ -12,7 +12,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from swarm_consensus.client import Status, TaskList, TaskState, TaskStatus, WorkExplanation
-from swarm_consensus.features.fleet.dispatch.client import DispatchOutcome
+from swarm_consensus.features.fleet.dispatch.client import DispatchOutcome, WorkReading
 from swarm_consensus.features.fleet.dispatch.inputs import task_input
 from swarm_consensus.features.fleet.tasks import cli as tasks
 
@@ -32,6 +32,7 @@ def test_tasks_arguments_have_defaults() -> None:
     more = parsed('add', 't', '1', '2', '--capability', 'a', '--capability', 'b', '--robot', 'r')
     assert more.capability == ['a', 'b']
     assert parsed('cancel', 't', '--robot', 'r').why == ''
+    assert parsed('cancel', 't', 'late').why == parsed('cancel', 't', '--why', 'late').why == 'late'
     assert parsed('list', '--robot', 'r').task == ''
 
 
@@ -85,10 +86,22 @@ class PagedClient:
         self.names = sorted(names)
         self.page = page
         self.asked = 0
+        self.limits: dict[str, float] = {}
 
     @property
     def tasks(self) -> PagedClient:
         return self
+
+    dispatch = tasks
+
+    async def read(
+        self, kind: int, task: str, *, prefix: str, after: str, count_max: int, **more: object
+    ) -> WorkReading:
+        found = [n for n in self.names if n.startswith(prefix) and n > after]
+        limits = {'opens_in': None, 'closes_in': None, 'deadline_in': None} | self.limits
+        items = [{'name': n, 'ended': False, **limits} for n in found[:count_max]]
+        page = {'items': items, 'more': len(found) > count_max}
+        return WorkReading(Status.DECIDED, '', json.dumps(page))
 
     async def explain(self, task: str, **more: object) -> WorkExplanation:
         return WorkExplanation(Status.DECIDED, '')
@@ -111,6 +124,15 @@ def test_tasks_list_fetches_all_pages(capsys: pytest.CaptureFixture[str]) -> Non
     assert capsys.readouterr().out == 'OPEN      other  -\n'
     assert asyncio.run(tasks._list(parsed('list', 'none', '--robot', 'r'), client)) == 1
     assert "no task 'none'" in capsys.readouterr().err
+
+
+def test_tasks_list_shows_dates_in_local_time(capsys: pytest.CaptureFixture[str]) -> None:
+    client = PagedClient([f't{number:03}' for number in range(450)], 300)
+    ahead_s = datetime(2037, 1, 5, 6).timestamp() - time.time()
+    client.limits = {'opens_in': ahead_s - 2, 'deadline_in': ahead_s + 3600}
+    assert asyncio.run(tasks._list(parsed('list', '--robot', 'r'), client)) == 0
+    dates = '  earliest start 2037-01-05 06:00; latest end 2037-01-05 07:00\n'
+    assert capsys.readouterr().out.count(dates) == 450
 
 
 def test_task_row_shows_status_holder_and_reason() -> None:
