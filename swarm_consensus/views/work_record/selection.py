@@ -24,5 +24,7 @@ def page_of(history: WorkHistory, after: str, count_max: int) -> WorkHistory:
 
 
 def _words(row: HistoryRow) -> str:
-    texts = (row.name, row.status, row.asked_by, row.through, row.at, row.to, row.reason)
-    return '\n'.join((*texts, *row.robots)).casefold()
+    texts = (row.name, row.status, row.asked_by, row.through, row.reason, ', '.join(row.robots))
+    # The page shows OUT_OF_SERVICE as "out of service", and both places in one cell.
+    shown = (row.status.replace('_', ' '), ' → '.join(filter(None, (row.at, row.to))))
+    return '\n'.join((*texts, *shown)).casefold()

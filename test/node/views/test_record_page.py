@@ -39,6 +39,7 @@ def api(tmp_path_factory):
         with Api(server.url, server.token) as client:
             client.wait_until_ready()
             client.swarm_file = words[0]
+            client.processes = group
             place_orders(client)
             yield client
         assert 'Traceback' not in server.process.output
@@ -135,3 +136,20 @@ def test_page_asks_for_a_local_day_and_shows_gaps_and_late_times(api):
             datetime(2026, 3, 28, 23, tzinfo=UTC),
             datetime(2026, 3, 29, 22, tzinfo=UTC),
         ]
+
+
+@pytest.mark.soak
+def test_new_dashboard_has_the_places_and_times_of_ended_tasks(api, tmp_path):
+    server = Served(api.processes, tmp_path / 'token', api.swarm_file, patient=True)
+    with Api(server.url, server.token) as new:
+
+        def found():
+            items = ok(new.get(f'{new.url}/api/tasks', params={'search': 'ward'}))['items']
+            return [(x['task'], x['location']) for x in items if x['added_s'] and x['since_s']]
+
+        wait_until(lambda: sorted(found()) == [('late', 'ward'), ('tray', 'kitchen')])
+    # This test is the last one, since the others count the orders.
+    ok(api.put('tasks/dated', json={'at': 'ward', 'opens_at': '2037-01-05T06:00:00Z'}))
+    code, text, _ = swarm('tasks', 'list', '--robot', 'robot_1', '--timeout', str(WAIT_S))
+    opens = datetime(2037, 1, 5, 6, tzinfo=UTC).astimezone()
+    assert code == 0 and f'earliest start {opens:%F %H:%M}' in text

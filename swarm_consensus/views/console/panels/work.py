@@ -23,12 +23,15 @@ from swarm_consensus.client import (
     MissionStatus,
     TaskStatus,
 )
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.responses import json_response, refusal, refusal_reason
+from swarm_consensus.views.console.task_details import TaskDetails
 from swarm_consensus.views.live.work_follower import mission_line, task_line
 from swarm_consensus.views.mission_timeline import timeline
 from swarm_consensus.views.values import MissionLine, SwarmView, TaskLine, WorkView
 from swarm_consensus.views.work import Line
+from swarm_consensus.views.work_record.documents import HistoryRow
 
 # Maximum number of items in the collections.
 TASKS_SENT = 500
@@ -57,6 +60,7 @@ class WorkPanel(Panel):
         self._work = WorkView()
         self._versions = {'tasks': 0, 'missions': 0}
         self._histories: dict[str, list[MissionEntry]] = {}
+        self._details = TaskDetails(context)
 
     def collections(self, view: SwarmView) -> Collections:
         """Return the counts, and the first unfinished tasks and missions."""
@@ -109,12 +113,24 @@ class WorkPanel(Panel):
 
     async def _tasks(self, request: web.Request) -> web.StreamResponse:
         work = await self._current()
-        return _list_response(request, work, work.tasks, TaskStatus.__members__, _task_words)
+        details = self._details
+        searched = work.tasks if request.query.get('search', '').strip() else ()
+        await details.read(work, list(filter(details.lacks_places, searched)))
+        lines = list(map(details.with_places, searched)) or work.tasks
+        found = _listing(request, work, lines, TaskStatus.__members__, _task_words)
+        shown = found['items']
+        await details.read(work, list(filter(details.lacks_places, shown)))
+        unseen = [(x.task, x.index) for x in shown if x.added_s is None or x.since_s is None]
+        rows = await self.context.work_record.orders(unseen) if unseen else []
+        recorded = {row.name: row for row in rows if row and not row.late}
+        found['items'] = [_timed(details.with_places(x), recorded.get(x.task)) for x in shown]
+        found['unplaced'] = sum(map(details.lacks_places, searched or shown))
+        return json_response(found)
 
     async def _missions(self, request: web.Request) -> web.StreamResponse:
         work = await self._current()
         statuses = MissionStatus.__members__
-        return _list_response(request, work, work.missions, statuses, _mission_words)
+        return json_response(_listing(request, work, work.missions, statuses, _mission_words))
 
     async def _task(self, request: web.Request) -> web.StreamResponse:
         name = request.query.get('name', '')
@@ -122,7 +138,9 @@ class WorkPanel(Panel):
         line = await self._find(work, 'task', work.tasks, name, _read_task)
         (row,) = await self.context.work_record.orders([(name, line.index)])
         recorded = {key: getattr(row, key) for key in _RECORDED_FIELDS} if row else {}
-        return json_response(msgspec.to_builtins(line) | recorded)
+        await self._details.read(work, [line])
+        line = self._details.with_places(line)
+        return json_response(msgspec.to_builtins(line) | recorded | self._details.dates(line))
 
     async def _mission(self, request: web.Request) -> web.StreamResponse:
         name = request.query.get('name', '')
@@ -194,8 +212,23 @@ def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:
     return list(takewhile(lambda line: not line.ended, islice(lines, count_max)))
 
 
+def _timed(line: TaskLine, row: HistoryRow | None) -> TaskLine:
+    """Add the times that the record of work has, and that the dashboard did not see."""
+    if row and row.ordered_at and line.added_s is None:
+        line = replace(line, added_s=row.ordered_at.timestamp())
+    if row and row.ended_at and line.since_s is None:
+        line = replace(line, since_s=row.ended_at.timestamp())
+    return line
+
+
 def _task_words(line: TaskLine) -> tuple[str, ...]:
-    return line.task, line.why, line.reason, line.location, line.destination, *line.robots
+    places = [line.location or _point_text(line.place_m)]
+    places += [line.destination or _point_text(line.to_m)] if line.to_m else []
+    return line.task, line.why, line.reason, ' → '.join(places), *line.robots
+
+
+def _point_text(point: Sequence[float]) -> str:
+    return f'{point[0]:.1f}, {point[1]:.1f} m'
 
 
 def _mission_words(line: MissionLine) -> tuple[str, ...]:
@@ -228,13 +261,13 @@ def _page(items: Sequence[object], page: int) -> dict[str, Any]:
     return {'items': shown, 'page': page, 'pages': pages, 'first': first, 'matching': len(items)}
 
 
-def _list_response(
+def _listing(
     request: web.Request,
     work: WorkView,
     lines: Sequence[Line],
     statuses: Collection[str],
     words: Callable[[Line], tuple[str, ...]],
-) -> web.Response:
+) -> dict[str, Any]:
     wanted = set(filter(None, request.query.get('status', '').split(',')))
     if unknown := wanted - set(statuses):
         reason = f"there is no status '{min(unknown)}'; use {', '.join(statuses)}"
@@ -244,4 +277,4 @@ def _list_response(
         found = [line for line in found if search in '\n'.join(words(line)).casefold()]
     counts = dict(Counter(line.status for line in lines))
     source = {'robot': work.robot, 'problem': work.problem, 'total': len(lines), 'counts': counts}
-    return json_response({**source, **_page(found, _page_number(request))})
+    return {**source, **_page(found, _page_number(request))}

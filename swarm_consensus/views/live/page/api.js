@@ -4,6 +4,9 @@
 import { address } from './address.js';
 
 const TIMEOUT_MS = 30_000;
+export const DOUBLE_CLICK_MS = 1000;
+// These are always sent: a stop or "park all" must not get lost, and the token is not in the body.
+const ALWAYS_SENT = /^\/api\/|^\/v1\/fleet\/(stop|park)(\?|$)/;
 
 export class ApiError extends Error {
   /** `status` is the HTTP status, or 0 if there was no response. `code` is that of a problem of /v1. */
@@ -82,11 +85,26 @@ export function v1(route, values = {}) {
   return `/v1/${path}${String(query) && `?${query}`}`;
 }
 
+let lastChange = null;
+
 /**
  * Send a change, and return the fields of the response with `created`, which is true for the status 201.
  * `body` is an object or JSON text. Equal requests with the same `key` are applied once.
+ * The second click of a double click gets the response of the first, since the swarm may refuse a repetition.
  */
-export async function change({ method = 'POST', path, body = {}, key }) {
+export function change({ method = 'POST', path, body = {}, key }) {
+  const text = JSON.stringify([method, path, body]);
+  if (lastChange?.text === text && performance.now() - lastChange.sentMs < DOUBLE_CLICK_MS) return lastChange.response;
+  const response = sendChange(method, path, body, key);
+  // The response to a PUT says whether the work is new, so it must not be reused.
+  lastChange = method === 'PUT' || ALWAYS_SENT.test(path) ? null : { text, response, sentMs: performance.now() };
+  response.catch(() => {
+    if (lastChange?.response === response) lastChange = null;
+  });
+  return response;
+}
+
+async function sendChange(method, path, body, key) {
   const headers = { 'Content-Type': 'application/json', ...(key && { 'Idempotency-Key': key }) };
   const response = await request(path, { method, headers, body: typeof body === 'string' ? body : JSON.stringify(body) });
   return { ...await parse(response), created: response.status === 201 };

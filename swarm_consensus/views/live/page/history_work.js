@@ -4,9 +4,10 @@ import { ApiError, get, poll, request } from './api.js';
 import { button, chip, make, options, row, table, update } from './elements.js';
 import { clock, counted, grouped } from './format.js';
 import { moment, toneOf } from './history_notes.js';
-import { prose, withStopNames } from './prose.js';
+import { prose, stopOrigins } from './prose.js';
 import { link } from './router.js';
 import { now } from './store.js';
+import { reasonText } from './work_list.js';
 
 const KINDS = [['', 'All'], ['order', 'Orders'], ['mission', 'Missions'], ['control', 'Controls'], ['stop', 'Stops'], ['finding', 'Findings']];
 const SHEETS = { order: 'task', mission: 'mission' };
@@ -31,8 +32,10 @@ function workRow(item, day) {
     return [make('span', date === day ? '' : `${date} `, 'nowrap'), make('wbr'), clock(seconds(text)),
       item.late && [' ', make('span', 'or earlier', 'warn nowrap')]];
   }
-  return row(`${item.time} ${item.name}`, [
-    SHEETS[item.kind] ? link(SHEETS[item.kind], item.name) : withStopNames(item.name),
+  const name = item.kind === 'stop' ? `the stop ${stopOrigins([item.name])}` : item.name;
+  // The time of an order changes with its status, and its link must keep the focus.
+  return row(`${item.ordered_at ?? item.time} ${item.name}`, [
+    SHEETS[item.kind] ? link(SHEETS[item.kind], item.name) : name,
     chip(item.status.toLowerCase().replaceAll('_', ' '), toneOf(item.status)),
     item.kind,
     time(item.time),
@@ -42,7 +45,7 @@ function workRow(item, day) {
     time(item.ordered_at),
     time(item.started_at),
     time(item.ended_at),
-    prose(item.reason),
+    item.kind === 'finding' ? prose(item.reason) : reasonText(item),
   ]);
 }
 

@@ -4,7 +4,7 @@ import { address } from './address.js';
 import { v1 } from './api.js';
 import { make } from './elements.js';
 import { collection } from './store.js';
-import { changeButton, checkbox, choice, field, formDialog } from './work_forms.js';
+import { changeButton, checkbox, choice, field, formDialog, nameField } from './work_forms.js';
 
 const DEGREE = Math.PI / 180;
 const NUMBER = { type: 'number', step: 'any' };
@@ -25,9 +25,9 @@ function poseFields({ x, y, yaw }) {
 const placed = ({ x, y, heading }) => ({ x: Number(x), y: Number(y), heading: heading === '' ? undefined : heading * DEGREE });
 
 const addLocation = (pose) => formDialog('Add a location', {
-  fields: [field('Name', 'name', { required: true }), poseFields(pose), yamlLink()],
+  fields: [nameField('Name', 'name'), poseFields(pose), yamlLink()],
   submit: ['Add location', 'primary'],
-  request: (values) => ({ path: v1('locations/{name}', { name: values.name.trim() }), body: placed(values) }),
+  request: (values) => ({ path: v1('locations/{name}', { name: values.name }), body: placed(values) }),
 });
 
 const moveLocation = (pose) => formDialog('Move a location', {

@@ -1,8 +1,9 @@
 // The buttons and dialogs for one robot.
 
-import { v1 } from './api.js';
+import { mayChange, v1 } from './api.js';
 import { make } from './elements.js';
 import { locationButtons } from './location_forms.js';
+import { RIGHT_OF_WAY, settingNote } from './map_floor_forms.js';
 import { collection } from './store.js';
 import { changeButton, checkbox, field, formDialog, placeField, placeOf, sendNow } from './work_forms.js';
 
@@ -29,10 +30,15 @@ export function serviceButton(robot) {
   ]);
 }
 
-export function chargeButton(robot) {
-  const hasCharger = [...collection('locations').values()].some(({ charger }) => charger);
-  return hasCharger && orderButton(robot, 'Go and charge', 'charge', () => []);
-}
+const hasCharger = () => [...collection('locations').values()].some(({ charger }) => charger);
+
+export const chargeButton = (robot) => hasCharger() && orderButton(robot, 'Go and charge', 'charge', () => []);
+
+/** Return a note for each control of a robot that swarm.yaml does not allow. */
+const settingNotes = () => mayChange() && collection('fleet').has('') && collection('swarm').get('')?.has_workers && [
+  !hasCharger() && settingNote('Charging', '`charger: true` for one of `site.locations`'),
+  !collection('right_of_way').has('') && settingNote('Driving by hand', RIGHT_OF_WAY),
+];
 
 export function manualButton(robot) {
   const summary = collection('right_of_way').get('');
@@ -58,5 +64,6 @@ export function robotButtons(robot) {
     ]),
     manualButton(robot),
     pose && !pose.stale && locationButtons(pose),
+    settingNotes(),
   ];
 }

@@ -4,12 +4,16 @@ import { ApiError, change, get, mayChange, poll, v1, whyReadOnly } from './api.j
 import { button, chip, make, row, table, update } from './elements.js';
 import { link, page } from './router.js';
 import { missionField } from './work_actions.js';
-import { changeButton, field, formDialog, placeField } from './work_forms.js';
+import { changeButton, field, formDialog, nameField, placeField, placeOf } from './work_forms.js';
 
 const HEADINGS = ['Schedule', 'When', 'Begins', 'Next (your time)', 'Last', 'Occurrences', 'Change'];
 
 function definition({ daily, ...values }) {
-  const given = Object.entries(values).map(([key, text]) => [key, text.trim()]).filter(([, text]) => text);
+  // In swarm.yaml, a bare number is in seconds, which a user of this form does not expect.
+  if (/^[\d.]+$/.test(values.every)) throw new ApiError(`give the interval with a unit, such as ${values.every} min or ${values.every} s`, 400);
+  const placeText = (place) => (typeof place === 'string' ? place : `${place.x}, ${place.y}`);
+  const places = { at: placeText(placeOf(values.at)), to: placeText(placeOf(values.to)) };
+  const given = Object.entries({ ...values, ...places }).filter(([, text]) => text);
   if (!daily) return Object.fromEntries(given);
   const [hour, minute] = daily.split(':').map(Number);
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -18,7 +22,7 @@ function definition({ daily, ...values }) {
 
 const createSchedule = () => formDialog('Create a schedule', {
   fields: [
-    field('Name', 'name', { required: true }),
+    nameField('Name', 'name'),
     make('div', [field('Every, such as 15 min', 'every'), field('Or daily at (your time)', 'daily', { type: 'time' })], 'work-pair'),
     placeField('A task at: location, or x, y in m', 'at'),
     placeField('Carry a load from there to (optional)', 'to'),
@@ -26,7 +30,8 @@ const createSchedule = () => formDialog('Create a schedule', {
     field('Input of the mission as JSON (optional)', 'input'),
   ],
   submit: ['Create schedule', 'primary'],
-  request: ({ name, ...values }) => ({ path: v1('schedules/{name}', { name: name.trim() }), body: { definition: definition(values) } }),
+  showsWarning: true,
+  request: ({ name, ...values }) => ({ path: v1('schedules/{name}', { name }), body: { definition: definition(values) } }),
 });
 
 const deleteSchedule = (name) => formDialog(`Delete ${name}`, {

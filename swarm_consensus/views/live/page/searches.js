@@ -5,7 +5,7 @@ import { button, chip, facts, folding, make, row, table, update } from './elemen
 import { confidenceText, duration } from './format.js';
 import { coordinates } from './map_legend.js';
 import { detail, link, page } from './router.js';
-import { actionForm, field } from './work_forms.js';
+import { actionForm, nameField } from './work_forms.js';
 
 // Text and tone by the numbers of SearchPhase and QuestionPhase.
 const SEARCH = [['Running', 'busy'], ['Finished'], ['Timed out', 'warn'], ['Cancelled']];
@@ -52,7 +52,7 @@ const searchCard = (each) => make('section', [
 ], 'card stack', { 'data-key': each.name });
 
 page('searches', 'Searches', (element) => {
-  const body = make('div', 'Loading…', 'stack');
+  const body = make('div', 'Loading…', 'stack work-cards');
   element.append(body);
   let last;
   const fold = folding(10, () => show(last));
@@ -81,20 +81,19 @@ async function figure({ robot, jpeg }) {
 }
 
 function answerForm(question) {
-  const text = { required: true, pattern: '.*\\S.*' };
-  const label = field('Label', 'label', text);
+  const label = nameField('Label', 'label');
   const nothing = make('input', '', '', { type: 'checkbox' });
   nothing.onchange = () => { label.lastChild.disabled = nothing.checked; };
   return actionForm({
-    fields: [label, make('label', [nothing, ' Nothing is there']), field('Your name', 'operator', { ...text, value: operator })],
+    fields: [label, make('label', [nothing, ' Nothing is there']), nameField('Your name', 'operator', { value: operator })],
     submit: ['Answer', 'primary'],
     request: (values) => ({
       path: v1('questions/{name}/answer', { name: question }),
-      body: { label: nothing.checked ? '' : values.label.trim(), operator: values.operator.trim() },
+      body: { label: nothing.checked ? '' : values.label, operator: values.operator },
     }),
     done: 'The answer is recorded.',
     onDone(values) {
-      operator = values.operator.trim();
+      operator = values.operator;
       nothing.onchange();
     },
   });

@@ -49,7 +49,7 @@ function cards({ start_s: start, end_s: end, total, per_hour: rate, robots, hour
     const named = Object.fromEntries(SHARES.map((name, at) => [name, shares[at]]));
     Object.assign(named, { person, unavailable: named.unavailable - person });
     const parts = SHOWN.map((name) => [name, named[name]]);
-    return row(index, [robot, `${done}`, ...counts(orders), bar(parts), ...parts.map(([, share]) => percent(share))]);
+    return row(robot, [robot, `${done}`, ...counts(orders), bar(parts), ...parts.map(([, share]) => percent(share))]);
   }
   return [
     make('div', [
@@ -70,7 +70,7 @@ function cards({ start_s: start, end_s: end, total, per_hour: rate, robots, hour
 }
 
 page('shift', 'Shift', (element) => {
-  const [body, period] = [make('div', 'Loading…', 'stack'), make('select', '', '', { 'aria-label': 'Period' })];
+  const [body, period] = [make('div', 'Loading…', 'stack work-cards'), make('select', '', '', { 'aria-label': 'Period' })];
   options(period, [8, 1, 4, 12, 24].map((hours) => [hours, `This hour and the ${hours} before`]));
   element.append(make('div', [make('div', [make('h2', 'Shift'), period], 'toolbar'), body], 'stack'));
   const show = (found) => update(body, found.notes.map((note) => make('p', note, 'notice warn')), found.total && cards(found));

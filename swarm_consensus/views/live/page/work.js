@@ -2,12 +2,12 @@
 
 import { button, chip, facts, make, update } from './elements.js';
 import { counted, duration } from './format.js';
-import { prose } from './prose.js';
+import { withStopNames } from './prose.js';
 import { detail, link, page } from './router.js';
 import { collection, connected, now } from './store.js';
 import { cancelling, confirmButton, resolveButton, signalButtons, signalPath, startMission } from './work_actions.js';
-import { actionForm, addTaskButton, field, withJson } from './work_forms.js';
-import { age, follow, listPage, pager, sourceNotice, time } from './work_list.js';
+import { actionForm, addTaskButton, field, nameField, withJson } from './work_forms.js';
+import { age, follow, listPage, pager, reasonText, sourceNotice, time } from './work_list.js';
 import { timeline } from './work_timeline.js';
 
 export { addTaskAt } from './work_forms.js';
@@ -35,7 +35,10 @@ const robotLinks = (names) => names.filter(Boolean).map((name, at) => [at ? ', '
 // A task that is open again still names the robots of its last attempt.
 const taskRobots = (task) => [task.status === 'OPEN' && task.robots.length ? 'last: ' : '', robotLinks(task.robots)];
 const failures = (task) => (task.failures ? counted(task.failures, 'failed attempt') : '');
-const lines = (texts) => [...new Set(texts)].filter(Boolean).map((text) => make('div', prose(text)));
+const lines = (texts) => [...new Set(texts)].filter(Boolean).map((text) => make('div', text));
+
+// The limits of a task are on the log's clock, which is exact only to about a second.
+const minute = (seconds) => seconds != null && time(60 * Math.round(seconds / 60)).replace(/:00$/, '');
 
 function status(line) {
   if (line.cancel_requested && line.status === 'RUNNING') return chip('Cancelling', 'warn');
@@ -79,7 +82,7 @@ page('tasks', 'Tasks', (element) => listPage(element, {
   key: (task) => task.task,
   cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task), expected(task),
     make('span', place(task), 'nowrap'),
-    [...lines([task.priority ? `priority ${task.priority}` : '', task.load, task.why, task.reason, failures(task)]),
+    [...lines([task.priority ? `priority ${task.priority}` : '', task.load, withStopNames(task.why), reasonText(task), failures(task)]),
       confirmButton(task.task)].filter(Boolean)],
 }));
 
@@ -99,7 +102,7 @@ page('missions', 'Missions', (element) => listPage(element, {
   key: (mission) => mission.mission,
   cells: (mission) => [link('mission', mission.mission), status(mission), mission.name, robotLinks([mission.worker]),
     time(mission.since_s), total(mission),
-    [...lines([...mission.under_way, mission.reason, awaited(mission)]), ...signalButtons(mission.mission)]],
+    [...lines([...mission.under_way, reasonText(mission), awaited(mission)]), ...signalButtons(mission.mission)]],
 }));
 
 function times(line) {
@@ -160,6 +163,9 @@ detail('task', (element, id) => sheet(element, id, {
     ['Robots', taskRobots(task)],
     ['Place', ended(task) && task.at ? [task.at, task.to].filter(Boolean).join(' → ') : place(task)],
     ['Priority', task.priority ? `${task.priority}` : ''],
+    ['Earliest start', minute(task.opens_at)],
+    ['Latest start', minute(task.closes_at)],
+    ['Latest end', minute(task.deadline_at)],
     ['Load', task.load],
     [{ OPEN: 'Why it waits', STOPPING: 'Why it stops' }[task.status] ?? 'Why this robot', task.why],
     ['Reason', task.reason],
@@ -193,7 +199,7 @@ detail('mission', (element, id) => {
       ['Part of', line.parent && link('mission', line.parent)],
       ['Run', line.run > 1 && `${line.run}; earlier runs are not kept`],
       ['In progress', lines(line.under_way)],
-      ['Reason', lines([line.reason, awaited(line)])],
+      ['Reason', lines([reasonText(line), awaited(line)])],
       ['Result', result != null && make('code', JSON.stringify(result))],
       ...times(line),
     ]), actions(signalButtons(id))],
@@ -207,7 +213,7 @@ detail('mission', (element, id) => {
     forms: [
       actionForm({
         title: 'Send a signal',
-        fields: [field('Signal', 'name', { required: true }), field('Payload as JSON (optional)', 'payload')],
+        fields: [nameField('Signal', 'name'), field('Payload as JSON (optional)', 'payload')],
         submit: ['Send signal', 'primary'],
         request: ({ name, payload }) => ({ path: signalPath(id, name), body: withJson({}, 'payload', payload) }),
         done: 'The signal is recorded.',

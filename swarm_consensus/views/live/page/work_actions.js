@@ -4,7 +4,7 @@ import { v1 } from './api.js';
 import { make } from './elements.js';
 import { open } from './router.js';
 import { collection } from './store.js';
-import { changeButton, choice, field, formDialog, placeField, placeOf, randomHex, sendNow, suggesting, withJson } from './work_forms.js';
+import { NAME, changeButton, choice, field, formDialog, nameField, placeField, placeOf, randomHex, sendNow, suggesting, withJson } from './work_forms.js';
 
 export const STEP_NAMES = { pickup: 'pickup', dropoff: 'drop-off' };
 const LOADS = [
@@ -60,9 +60,9 @@ export const missionField = (label, name, attributes) => (
 
 export const startMission = () => formDialog('Start a mission', {
   fields: [
-    missionField('Kind of mission', 'name', { required: true }),
+    missionField('Kind of mission', 'name', NAME),
     field('Input as JSON, such as "room_12" (optional)', 'input'),
-    field('Name of this run', 'mission', { required: true, value: `mission_${randomHex(3)}` }),
+    nameField('Name of this run', 'mission', { value: `mission_${randomHex(3)}` }),
   ],
   submit: ['Start mission', 'primary'],
   request: ({ mission, name, input }) => (

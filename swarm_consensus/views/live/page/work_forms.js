@@ -1,6 +1,6 @@
 // Forms that change tasks and missions, and the dialog that adds a task.
 
-import { ApiError, change, mayChange, v1, watchAccess, whyReadOnly } from './api.js';
+import { ApiError, DOUBLE_CLICK_MS, change, mayChange, v1, watchAccess, whyReadOnly } from './api.js';
 import { button, make } from './elements.js';
 import { byName } from './format.js';
 import { open } from './router.js';
@@ -10,9 +10,14 @@ import { collection } from './store.js';
 export const randomHex = (bytes) => [...crypto.getRandomValues(new Uint8Array(bytes))]
   .map((byte) => byte.toString(16).padStart(2, '0')).join('');
 
+export const NAME = { required: true, pattern: '.*\\S.*', title: 'It must not be blank.' };
+
 export function field(label, name, attributes = {}) {
   return make('label', [label, make('input', '', '', { name, autocomplete: 'off', ...attributes })], 'field');
 }
+
+/** Return a field for a name, which must not be blank. `actionForm` trims it. */
+export const nameField = (label, name, attributes) => field(label, name, { ...NAME, ...attributes });
 
 export function checkbox(text, name, attributes = {}) {
   return make('label', [make('input', '', '', { type: 'checkbox', name, ...attributes }), ` ${text}`]);
@@ -88,11 +93,14 @@ export function actionForm({ title, fields, submit: [text, className], more, req
   const form = make('form', [controls, result], 'work-form', { 'aria-label': text });
   const sendChange = retryingSender();
   let busy = false;
+  let doneMs = -Infinity;
+  form.oninput = () => { doneMs = -Infinity; };
   const show = (message, tone) => result.replaceChildren(make('span', message, `notice ${tone}`));
   form.onsubmit = async (event) => {
     event.preventDefault();
-    if (busy) return;
-    const values = Object.fromEntries(new FormData(form));
+    // The second click of a double click would send the form after its reset.
+    if (busy || performance.now() - doneMs < DOUBLE_CLICK_MS) return;
+    const values = Object.fromEntries([...new FormData(form)].map(([name, given]) => [name, given.trim()]));
     busy = true;
     show('Sending…', 'busy');
     let answer;
@@ -108,6 +116,7 @@ export function actionForm({ title, fields, submit: [text, className], more, req
     if (!answer) return;
     // A second click must not send a signal twice.
     form.reset();
+    doneMs = performance.now();
     onDone?.(values, answer);
   };
   const close = watchAccess(() => {
@@ -154,9 +163,16 @@ export function formDialog(title, { onDone, showsWarning, ...settings }) {
   return form.element;
 }
 
+let lastSent = null;
+
 /** Send a request at once. Its dialog stays only with a warning, or with a failure and a button to retry. */
 export function sendNow(title, path, body) {
-  formDialog(title, { fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', showsWarning: true, request: () => ({ path, body }) }).requestSubmit();
+  const text = JSON.stringify([path, body]);
+  // The open dialog of an equal request has its key, so that it is applied only once.
+  const isOpen = lastSent?.text === text && lastSent.form.closest('dialog').open && !lastSent.form.firstChild.hidden;
+  const settings = { fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', showsWarning: true, request: () => ({ path, body }) };
+  if (!isOpen) lastSent = { text, form: formDialog(title, settings) };
+  lastSent.form.requestSubmit();
 }
 
 /** Return a button for a change, or false if the user cannot make changes. */
@@ -169,10 +185,21 @@ function metres(text) {
   return number ? Number(number) * METRES[unit] : NaN;
 }
 
+/** Return a point; throw an `ApiError` if it is outside the floor plan, where its work would wait for ever. */
+function onMap(x, y) {
+  const floor = collection('floor').get('');
+  if (!floor) return { x, y };
+  const [cos, sin] = [Math.cos(floor.yaw), Math.sin(floor.yaw)];
+  const along = (x - floor.x) * cos + (y - floor.y) * sin;
+  const across = (y - floor.y) * cos - (x - floor.x) * sin;
+  if (along < 0 || along > floor.width || across < 0 || across > floor.height) throw new ApiError(`${x}, ${y} is outside the map`, 400);
+  return { x, y };
+}
+
 /** Return the place in a text: {x, y} for "3, 4" or "(3 m, 40 cm)", or else the name of a location. */
 export function placeOf(text) {
   const numbers = text.trim().replace(/^\(|\)$/g, '').split(',').map(metres);
-  return numbers.length === 2 && numbers.every(Number.isFinite) ? { x: numbers[0], y: numbers[1] } : text.trim();
+  return numbers.length === 2 && numbers.every(Number.isFinite) ? onMap(...numbers) : text.trim();
 }
 
 /** Open the dialog for a new task at `{x, y}` in m, `{location}`, `{object}`, or a place that the user enters. */
@@ -200,7 +227,7 @@ export function addTaskAt({ x, y, object, location } = {}) {
   });
   formDialog('Add a task', {
     fields: [
-      field('Name', 'task', { required: true, value: `task_${randomHex(3)}` }),
+      nameField('Name', 'task', { value: `task_${randomHex(3)}` }),
       where,
       !object && placeField('Carry a load from there to: location, or x, y in m (optional)', 'to'),
       hasControls && [

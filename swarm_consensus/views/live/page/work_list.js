@@ -2,13 +2,17 @@
 
 import { ApiError, get } from './api.js';
 import { button, make, row, table, update } from './elements.js';
-import { clock, duration, grouped } from './format.js';
+import { clock, counted, duration, grouped } from './format.js';
+import { withStopNames } from './prose.js';
 import { collection, connected, now, updatedAt } from './store.js';
 
 const TICK_MS = 1000;
 const TYPING_MS = 200;
 
-const TIMES_NOTE = "Times are on the dashboard's clock, and known only for changes that it saw.";
+const TIMES_NOTES = {
+  tasks: "Times are on the dashboard's clock, or from the record of work for changes that it did not see.",
+  missions: "Times are on the dashboard's clock, and known only for changes that it saw. History has the others.",
+};
 
 const summary = () => collection('work').get('');
 
@@ -25,6 +29,9 @@ export function time(seconds) {
   const today = date.toDateString() === new Date(1e3 * now()).toDateString();
   return today ? clock(seconds) : `${date.toLocaleDateString()} ${clock(seconds)}`;
 }
+
+/** Return the reason of work or of a control. A user may have written it, so it is not formatted. */
+export const reasonText = ({ status, kind, reason }) => (status === 'CANCELLED' || kind === 'control' ? reason : withStopNames(reason));
 
 export function sourceNotice() {
   const { robot, problem } = summary() ?? {};
@@ -56,7 +63,7 @@ export function follow(name, path, draw) {
     error = failed ? answer.message : '';
     if (!failed) result = answer;
     else if (answer.status === 404) result = null;
-    if (failed ? answer.status !== 404 : answer.line && answer.problem) loaded = null;
+    if (failed ? answer.status !== 404 : answer.unplaced || (answer.line && answer.problem)) loaded = null;
     draw(result, error);
   }
   const timer = setInterval(() => {
@@ -125,7 +132,7 @@ export function listPage(element, { name, title, action, none, filters, headings
         pager(result, result.matching < result.total ? `matches among ${grouped(result.total)}` : name, (page) => change({ page })),
         table(title, headings.slice(0, columns),
           result.items.map((item, at) => row(key(item), rows[at].slice(0, columns), stale))),
-        make('p', TIMES_NOTE, 'muted'),
+        make('p', TIMES_NOTES[name], 'muted'),
       ];
     }
     if (result.total) return make('p', `None of the ${grouped(result.total)} ${name} match.`, 'empty');
@@ -136,7 +143,9 @@ export function listPage(element, { name, title, action, none, filters, headings
   const following = follow(name, () => `/api/${name}?${new URLSearchParams(query)}`, (result, error) => {
     counts = result?.robot ? result.counts : null;
     drawChoices();
-    update(body, error && make('p', error, 'notice warn'), sourceNotice(), result && content(result, error));
+    update(body, error && make('p', error, 'notice warn'), sourceNotice(),
+      result?.unplaced > 0 && make('p', `The places of ${counted(result.unplaced, 'ended task')} are not read yet.`, 'notice warn'),
+      result && content(result, error));
   });
   let typing;
   search.oninput = () => {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 from aiohttp import web
 from aiohttp.test_utils import TestClient, TestServer
@@ -13,6 +14,7 @@ import pytest
 from swarm_consensus.client import MissionEntry, MissionList, Status
 from swarm_consensus.views.console.panel import PanelContext
 from swarm_consensus.views.console.panels.work import TASKS_SENT, WorkPanel
+from swarm_consensus.views.console.task_details import TaskDetails
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.values import MissionLine, TaskLine
@@ -22,7 +24,7 @@ TOKEN = 'correct horse battery'
 
 
 @pytest.fixture
-def panel():
+def panel(monkeypatch):
     tasks, missions = TaskCopy(), MissionCopy()
     tasks.end_read(
         [
@@ -34,6 +36,7 @@ def panel():
     missions.end_read([MissionLine('m', 'code', 'RUNNING', 'r1', (), '')])
     view = replace(Picture().look(0), work=work_view('r1', tasks, missions))
     source = SimpleNamespace(look=lambda: view, namespace_of=lambda robot: f'/{robot}')
+    monkeypatch.setattr(TaskDetails, 'read', AsyncMock())
     return WorkPanel(PanelContext(source, Access(TOKEN)))
 
 

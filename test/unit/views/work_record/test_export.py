@@ -64,6 +64,13 @@ def test_filter_takes_kinds_and_a_text_in_any_case():
     assert [each.name for each in filtered(whole, ['order'], 'WARD').items] == ['a']
 
 
+@pytest.mark.parametrize('text', ['Out of service', 'OUT_OF_SERVICE', 'dock → ward'])
+def test_filter_finds_a_status_and_places_as_the_page_shows_them(text):
+    control = row('r1', 'control', at='dock', to='ward')
+    control.status = 'OUT_OF_SERVICE'
+    assert filtered(history(control, row('r2', 'control')), ['control'], text).items == [control]
+
+
 @pytest.mark.parametrize(
     'since', ['2026-05-01', '2026-05-01T02:00:00+02:00', '2026-05-01T02:00:00 02:00', str(MAY_1_S)]
 )
