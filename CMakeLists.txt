@@ -138,6 +138,7 @@ set(interface_files
   msg/TaskOrder.msg
   msg/TaskState.msg
   msg/TaskStep.msg
+  msg/Thumbnail.msg
   msg/WorkerCondition.msg
   msg/WorkerDirective.msg
   msg/WorkerState.msg

@@ -246,6 +246,8 @@ topics:
   #model_status: model_status
   # Topic. The keys of the models that `swarm tune` has set.
   #model_calibration: model_calibration
+  # Topic. The images that change a belief.
+  #thumbnail: thumbnail
   # Service. Propose a value.
   #propose: propose
   # Service. Read a subject or the log.
@@ -357,6 +359,8 @@ topics:
   #list_policies: list_policies
   # Service. Name the requester of an order, a control or a stop.
   #name_requester: name_requester
+  # Service. Read the image behind a belief.
+  #read_thumbnail: read_thumbnail
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -933,6 +937,9 @@ inference:
   # belief `absent` on a subject with `detect`. `ignore`: no check, also of a shared topic, as for a
   # feed of one still image. One of report, drop, ignore.
   #blind_camera: drop
+  # Keep small copies of the images that change a belief in the robot's memory, so that the
+  # dashboard and `swarm decide --why` can show them.
+  #thumbnails: true
   # Time without a frame, or spent on one frame, after which diagnostics warn. 0: never. Between 0
   # and 86400 s. Can be changed while the node runs.
   #input_timeout: 5.0

@@ -30,6 +30,7 @@ _DIRECTORIES = (
     'fleet.fleet_state',
     'measurements',
     'fleet.work_record',
+    'thumbnails',
 )
 # The package of each feature below `features/`, by the feature's name.
 FEATURES = {package.rpartition('.')[2]: package for package in _DIRECTORIES}

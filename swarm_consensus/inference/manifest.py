@@ -28,6 +28,7 @@ MANIFEST = Manifest(
                 'blind_images',
                 'measurement',
                 'zone_view',
+                'thumbnail',
             ),
             subscribes=(
                 'flow',

@@ -221,6 +221,9 @@ class InferenceSettings(SettingsGroup):
     and they give no beliefs or detections. `report`: they give them, but search no floor and give
     no belief `absent` on a subject with `detect`. `ignore`: no check, also of a shared topic, as
     for a feed of one still image."""
+    thumbnails: bool = True
+    """Keep small copies of the images that change a belief in the robot's memory, so that the
+    dashboard and `swarm decide --why` can show them."""
     input_timeout: Annotated[float, Option(0.0, 86_400.0, 's', tunable=True)] = 5.0
     """Time without a frame, or spent on one frame, after which diagnostics warn. 0: never."""
 

@@ -16,6 +16,7 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.likelihood import rule_for
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
+from swarm_consensus.inference.node.thumbnail_output import ThumbnailOutput, thumbnail_source
 from swarm_consensus.inference.subjects.presence import PresenceFilter
 from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.inference.subjects.scenes import SceneFilter
@@ -30,13 +31,20 @@ class BeliefOutput:
     Publisher of `belief`; see `InferenceOutput`.
 
     :param numbers: belief sequence numbers, which continue when the node is reconfigured.
+    :param thumbnails: None if the node publishes none; it is destroyed with this output.
     """
 
     unit = 'beliefs'
 
     def __init__(
-        self, node: ManagedNode, robot: str, model: Network, numbers: Iterator[int]
+        self,
+        node: ManagedNode,
+        robot: str,
+        model: Network,
+        numbers: Iterator[int],
+        thumbnails: ThumbnailOutput | None,
     ) -> None:
+        self._thumbnails = thumbnails
         self._node = node
         self._numbers = numbers
         self._belief = Belief(robot=robot)
@@ -68,21 +76,27 @@ class BeliefOutput:
         scenes = self._scenes
         of_image = self._rule.apply(answer)
         belief = scenes.update(arrival.subject, arrival.frame_id, of_image, arrival.stamp_ns)
-        return self._publish(arrival, loaded, arrival.subject, belief)
+        latency = self._publish(arrival, loaded, arrival.subject, belief)
+        if self._thumbnails is not None:
+            source = thumbnail_source(arrival, loaded)
+            self._thumbnails.on_belief(arrival.subject, self._labels, belief, source)
+        return latency
 
     def publish_presence(
         self, arrival: Arrival, loaded: ActiveModel, scores: Mapping[str, float]
-    ) -> None:
-        """Publish a belief on each subject with `detect`, given the detector's best scores."""
+    ) -> dict[str, NDArray[np.float32]]:
+        """Publish and return a belief on each subject with `detect`, given the best scores."""
+        beliefs: dict[str, NDArray[np.float32]] = {}
         # The new stamp of a repeated image would make old evidence look younger than it is.
         if arrival.is_repeat:
-            return
+            return beliefs
         for subject, score in scores.items():
             presence = self._presence[subject]
             # A blind image cannot show that nothing is there, but a sighting in it counts.
             if not arrival.is_blind or score >= presence.sighting_score:
-                log_likelihood = np.array(presence.update(score, arrival.stamp_ns), np.float32)
-                self._publish(arrival, loaded, subject, log_likelihood)
+                beliefs[subject] = np.array(presence.update(score, arrival.stamp_ns), np.float32)
+                self._publish(arrival, loaded, subject, beliefs[subject])
+        return beliefs
 
     def _publish(
         self,
@@ -126,3 +140,5 @@ class BeliefOutput:
     def destroy(self) -> None:
         """See InferenceOutput."""
         self._node.destroy_lifecycle_publisher(self._publisher)
+        if self._thumbnails is not None:
+            self._thumbnails.destroy()

@@ -14,6 +14,7 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import Image
 from vision_msgs.msg import Detection2DArray
 
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.patches.packet_marks import pause_marks_for
 from swarm_consensus.inference.detection.boxes import Floats, Indices
@@ -22,6 +23,7 @@ from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
 from swarm_consensus.inference.node.output import ActiveModel, Arrival
+from swarm_consensus.inference.node.thumbnail_output import ThumbnailOutput, thumbnail_source
 from swarm_consensus.inference.zones.surroundings import DetectedImage
 
 if TYPE_CHECKING:
@@ -38,6 +40,7 @@ class DetectionOutput:
 
     :param beliefs: the publisher for the subjects in `detect`, if there are any.
     :param zones: likewise for those with a `zone`.
+    :param thumbnails: the one of `beliefs`.
     """
 
     unit = 'pictures'
@@ -49,12 +52,14 @@ class DetectionOutput:
         places: PlaceTopics | None = None,
         beliefs: BeliefOutput | None = None,
         zones: ZoneTopics | None = None,
+        thumbnails: ThumbnailOutput | None = None,
     ) -> None:
         self._node = node
         self._model: Network = model
         self._places = places
         self._beliefs = beliefs
         self._zones = zones
+        self._thumbnails = thumbnails
         self._thresholds: Thresholds | None = None
         self._detected = 0
         self._refused = 0
@@ -88,11 +93,13 @@ class DetectionOutput:
         model = loaded.model
         assert isinstance(model, Detector) and self._thresholds is not None
         boxes = model.decode_boxes(answer, self._thresholds)
+        source = thumbnail_source(arrival, loaded, boxes)
+        beliefs = {}
         if self._beliefs is not None:
-            self._beliefs.publish_presence(arrival, loaded, model.best_scores(answer))
+            beliefs = self._beliefs.publish_presence(arrival, loaded, model.best_scores(answer))
         # The new stamp of a repeated image would make old evidence look younger than it is.
         if self._zones is not None and not arrival.is_repeat:
-            self._zones.add(_for_zones(arrival, model, answer), model.info.sha256)
+            self._zones.add(_for_zones(arrival, model, answer), model.info.sha256, source)
         self._detected += len(boxes.scores)
         if boxes.refused:
             self._refused += boxes.refused
@@ -109,6 +116,9 @@ class DetectionOutput:
         latency: float = (self._node.get_clock().now().nanoseconds - arrival.stamp_ns) / 1e9
         if self._image_publisher.get_subscription_count():
             self._publish_image(arrival, loaded, boxes, labels)
+        if self._thumbnails is not None:
+            for subject, belief in beliefs.items():
+                self._thumbnails.on_belief(subject, PRESENCE_LABELS, belief, source)
         return latency
 
     def publish_detections(
@@ -178,7 +188,7 @@ class DetectionOutput:
     def _publish_image(
         self, arrival: Arrival, loaded: ActiveModel, boxes: Boxes, labels: Sequence[str]
     ) -> None:
-        # Only a viewer subscribes to these images, so most nodes never load Pillow for them.
+        # Pillow is slow to import, and a node may never need it.
         from swarm_consensus.inference.detection.drawing import draw
 
         assert loaded.sensor.read is not None

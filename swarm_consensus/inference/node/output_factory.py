@@ -12,6 +12,7 @@ from typing import Any
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.output import InferenceOutput
+from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.regression import Regressor
 from swarm_consensus.inference.spec import ModelTask
 
@@ -29,10 +30,14 @@ def make_output(
 
         return MeasurementOutput(node, robot, model)
     beliefs = None
+    thumbnails = None
     if model.spec.task is ModelTask.CLASSIFICATION or model.spec.detect:
         from swarm_consensus.inference.node.belief_output import BeliefOutput
+        from swarm_consensus.inference.node.thumbnail_output import ThumbnailOutput
 
-        beliefs = BeliefOutput(node, robot, model, belief_numbers)
+        if values['thumbnails'] and isinstance(model.preprocessor, ImagePreprocessor):
+            thumbnails = ThumbnailOutput(node)
+        beliefs = BeliefOutput(node, robot, model, belief_numbers, thumbnails)
         if not model.spec.detect:
             return beliefs
     from swarm_consensus.inference.detection.detector import Detector
@@ -47,6 +52,6 @@ def make_output(
     if values['zones']:
         from swarm_consensus.inference.node.camera.zone_topics import ZoneTopics
 
-        zones = ZoneTopics(node, robot, values)
+        zones = ZoneTopics(node, robot, values, thumbnails)
     assert isinstance(model, Detector)
-    return DetectionOutput(node, model, places, beliefs, zones)
+    return DetectionOutput(node, model, places, beliefs, zones, thumbnails)

@@ -30,6 +30,8 @@ from swarm_consensus.core.base.geometry.transforms import NoTransformError
 from swarm_consensus.core.base.geometry.uncertainty import POSE_TOPICS, preferred_pose_topic
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, seen_log_likelihood
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.matched_subscription import MatchedSubscription
 from swarm_consensus.core.ros.ordered_tasks import OrderedTasks
@@ -42,6 +44,7 @@ from swarm_consensus.inference.node.range_messages import (
     header_from_serialized,
     scan_from_serialized,
 )
+from swarm_consensus.inference.node.thumbnail_output import ThumbnailOutput, ThumbnailSource
 from swarm_consensus.inference.node.validation import heights_from
 from swarm_consensus.inference.subjects.questions import grouped
 from swarm_consensus.inference.zones.camera import ZoneCamera
@@ -61,6 +64,16 @@ WAITING_MAX = 30
 OCCUPIED_MIN = 65
 
 
+@value
+class _WaitingImage:
+    """An image that has waited for its transform since `since_ns`."""
+
+    image: DetectedImage
+    model_hash: str
+    source: ThumbnailSource
+    since_ns: int
+
+
 class ZoneTopics:
     """
     Publishes `zone_view`.
@@ -69,16 +82,22 @@ class ZoneTopics:
     :ivar camera: the evidence; the owner sets its tunable keys.
     """
 
-    def __init__(self, node: ManagedNode, robot: str, values: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        node: ManagedNode,
+        robot: str,
+        values: Mapping[str, Any],
+        thumbnails: ThumbnailOutput | None,
+    ) -> None:
         self._node = node
+        self._thumbnails = thumbnails
         self._robot = robot
         self._zones = parse_polygons(values['zones'], 'zones')
         self.camera = ZoneCamera(self._zones, grouped(values['detect']), heights_from(values))
         camera_topic = camera_info_topic(values)
         self._surroundings = CameraSurroundings(node.resolve_topic_name(camera_topic))
         self._wait_ns = round(values['places_wait'] * SECOND)
-        # Each image with the hash of its model, and the time of its arrival.
-        self._waiting: deque[tuple[DetectedImage, str, int]] = deque()
+        self._waiting: deque[_WaitingImage] = deque()
         # The last cells of each subject, and the stamp of their image.
         self._published: dict[str, tuple[bytes, int]] = {}
         self._pose_topic = ''
@@ -134,13 +153,14 @@ class ZoneTopics:
         self._node.destroy_lifecycle_publisher(self._publisher)
         self._node.destroy_lifecycle_publisher(self._diagnostics_publisher)
 
-    def add(self, image: DetectedImage, model_hash: str) -> None:
+    def add(self, image: DetectedImage, model_hash: str, source: ThumbnailSource) -> None:
         """Queue the boxes of an image; thread-safe."""
 
         def queue() -> None:
             # The node may have been cleaned up since the model handed this over.
             if not self._destroyed:
-                self._waiting.append((image, model_hash, self._node.get_clock().now().nanoseconds))
+                now_ns = self._node.get_clock().now().nanoseconds
+                self._waiting.append(_WaitingImage(image, model_hash, source, now_ns))
                 self._use_waiting_images()
 
         if (executor := self._node.executor) is not None:
@@ -193,19 +213,29 @@ class ZoneTopics:
 
     def _use_waiting_images(self) -> None:
         while self._waiting:
-            image, model_hash, since_ns = self._waiting[0]
+            waiting = self._waiting[0]
+            image = waiting.image
             try:
                 cells = self.camera.update(self._surroundings.posed(image))
                 self._used += 1
             except PerceptionError as error:
-                waited_ns = self._node.get_clock().now().nanoseconds - since_ns
+                waited_ns = self._node.get_clock().now().nanoseconds - waiting.since_ns
                 is_patient = 0 <= waited_ns < self._wait_ns and len(self._waiting) < WAITING_MAX
                 if is_patient and isinstance(error, NoTransformError) and error.awaited:
                     return
                 self._unused.add(error)
                 cells = self.camera.skip(image.stamp_ns)
             self._waiting.popleft()
-            self._publish(image, model_hash, cells)
+            self._publish(image, waiting.model_hash, cells)
+            self._publish_thumbnails(waiting.source, cells)
+
+    def _publish_thumbnails(self, source: ThumbnailSource, cells: Mapping[str, bytes]) -> None:
+        if self._thumbnails is None:
+            return
+        for subject, own in cells.items():
+            if any(own):
+                belief = seen_log_likelihood(own)
+                self._thumbnails.on_belief(subject, PRESENCE_LABELS, belief, source)
 
     def _publish(self, image: DetectedImage, model_hash: str, cells: Mapping[str, bytes]) -> None:
         for subject, own in cells.items():
