@@ -11,8 +11,9 @@ Turns evidence into answers; README.md has the whole way. The entry points, in o
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
+from typing import Protocol
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.agreed_hooks import AgreedHooks
@@ -55,7 +56,19 @@ from swarm_consensus.core.loop.values.config import RuntimeConfig
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 PARTIAL_TABLE = 'this robot is a learner, and the leader may have more evidence'
 
-VoteListener = Callable[[Decision, Policy, Iterable[Vote], bool], None]
+
+class VoteListener(Protocol):
+    """Takes the votes of a decision; see `EvidenceNotification` of the event log."""
+
+    def __call__(
+        self,
+        decision: Decision,
+        policy: Policy,
+        votes: Iterable[Vote],
+        exact: bool,
+        *,
+        is_return: bool = False,
+    ) -> None: ...
 
 
 @dataclass(slots=True)
@@ -322,7 +335,8 @@ class DecisionCoordinator:
             return None
         if self.fused.is_unchanged(subject, verdict, policy):
             return None
-        has_same_basis = self.fused.has_same_basis(subject, verdict)
+        has_expired = policy.expires_after_ns > 0 and not self.support.has_pending_expiry(subject)
+        has_same_basis = self.fused.has_same_basis(subject, verdict) and not has_expired
         reason = verdict.reason or low_confidence_reason(self.belief_health, subject, verdict)
         decision = self.fused.revise(subject, verdict, reason, now_ns)
         self.use.record_seen(subject, now_ns)
@@ -471,6 +485,18 @@ class DecisionCoordinator:
                 self.forget(subject, now_ns)
 
     # -- explanations ------------------------------------------------------------------------------
+
+    def report_return(self, answer: Decision, now_ns: int) -> None:
+        """Report the evidence by which an expired or withdrawn decision is in force again."""
+        policy = self.policies.find(answer.subject)
+        robots = tuple(sorted(self.subjects.beliefs(answer.subject, now_ns)))
+        if policy is None or not robots:
+            return
+        if answer.voters:
+            answer = replace(answer, voters=robots, robots=len(robots))
+        for listener in self.vote_listeners:
+            votes = self._evidence_of(answer.subject, robots, now_ns)
+            listener(answer, policy, votes, True, is_return=True)
 
     def _evidence_of(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
         """Return the valid evidence of the given robots, if any listener wants it."""

@@ -54,6 +54,7 @@ class EvidenceNotification(FeatureOutput):
     :param exact: whether the decision was made from exactly these votes. Otherwise another robot
         made it, possibly from older or newer votes.
     :param tuned_policy: the policy of the decision, if the log has changed that of swarm.yaml.
+    :param is_return: whether these votes have put an expired decision in force again.
     """
 
     decision: Decision
@@ -61,6 +62,7 @@ class EvidenceNotification(FeatureOutput):
     votes: tuple[Vote, ...]
     exact: bool
     tuned_policy: Policy | None = None
+    is_return: bool = False
 
 
 @value

@@ -213,7 +213,12 @@ class SubjectRequests(Feature):
             self._evaluate(subjects, now_ns, outputs)
         if subjects or ticked:
             self._evidence.send_support_reports(subjects, now_ns)
-        self._publish(coordinator.support.take_changes(now_ns), outputs)
+        changes = coordinator.support.take_changes(now_ns)
+        for answer in changes:
+            # A new decision that has waited for its support has a latency; a return has none.
+            if answer.status.answered and not answer.latency_s:
+                coordinator.report_return(answer, now_ns)
+        self._publish(changes, outputs)
         outputs += map(DecisionUpdated, coordinator.support.take_updates())
 
     def publish_restored_decisions(self, now_ns: int, outputs: list[Output]) -> None:

@@ -116,7 +116,7 @@ def _histories(streams: Streams, mission: str) -> list[list[Step]]:
 
 def _decisions(streams: Streams) -> list[Decided]:
     """Return each decision once, with the best evidence that any robot recorded."""
-    every = list(streams.values('evidence', EvidenceRecord))
+    every = [each for each in streams.values('evidence', EvidenceRecord) if not each[1].returned]
     for record in streams.records('decisions'):
         if record.channel.schema_name == type_name(Decision):
             decision = decision_from_message(deserialize_message(record.data, Decision))

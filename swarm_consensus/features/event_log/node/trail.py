@@ -61,6 +61,7 @@ def evidence_append(
         votes=tuple(votes),
         summarized=summarized,
         exact=news.exact,
+        returned=news.is_return,
         policy=PolicyRecord(
             *(policy.fusion, policy.confidence, policy.quorum, policy.deadline_ns / 1e9),
             *(policy.gossip, policy.half_life_ns / 1e9),

@@ -69,6 +69,7 @@ class EvidenceRecord:
     :param missing: the first robots of swarm.yaml that are not among the voters.
     :param missing_count: the number of such robots, including those that are not named.
     :param summarized: whether votes may come from summaries of the beliefs.
+    :param returned: whether the votes have put the decision in force again after an expiry.
     """
 
     subject: str
@@ -89,3 +90,4 @@ class EvidenceRecord:
     missing: tuple[str, ...] = ()
     missing_count: int = 0
     summarized: bool = False
+    returned: bool = False

@@ -44,9 +44,15 @@ class EventLogTrail(Feature):
             self._queue.notifications.clear()
 
     def _on_decided(
-        self, decision: Decision, policy: Policy, votes: Iterable[Vote], exact: bool
+        self,
+        decision: Decision,
+        policy: Policy,
+        votes: Iterable[Vote],
+        exact: bool,
+        *,
+        is_return: bool = False,
     ) -> None:
         tuned = None if policy == self._core.coordinator.policies.untuned[policy.name] else policy
         self._queue.notifications.append(
-            EvidenceNotification(decision, policy.labels, tuple(votes), exact, tuned)
+            EvidenceNotification(decision, policy.labels, tuple(votes), exact, tuned, is_return)
         )
