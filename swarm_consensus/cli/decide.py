@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 from dataclasses import replace
+from pathlib import Path
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -23,6 +24,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='print each decision on the subject and its instances, until Ctrl-C',
     )
     parser.add_argument('--why', action='store_true', help='also print the evidence of each robot')
+    parser.add_argument(
+        '--images',
+        type=Path,
+        metavar='DIR',
+        help="as --why, and save the image behind each robot's belief in this directory",
+    )
     parser.add_argument('--json', action='store_true', help='print one JSON object per decision')
     add_robot_arguments(parser, timeout=10.0)
 
@@ -33,14 +40,19 @@ def run(arguments: argparse.Namespace) -> int:
 
     async def question(client: AsyncioSwarmClient) -> int:
         async def show(decision: Decision) -> int:
-            wanted = arguments.why and (decision.answered or decision.expired)
+            wanted = (arguments.why or arguments.images) and (decision.answered or decision.expired)
             begun_s = time.monotonic()
             why = await _explain(client, arguments, decision) if wanted else None
             if why and decision.oldest_age_s >= 0.0:
                 # The search for the evidence may take seconds.
                 age_s = decision.oldest_age_s + time.monotonic() - begun_s
                 decision = replace(decision, oldest_age_s=age_s)
-            return print_decision(decision, arguments.json, why, follows=arguments.follow)
+            code = print_decision(decision, arguments.json, why, follows=arguments.follow)
+            if why and arguments.images:
+                from swarm_consensus.cli._support.decision_images import save_images
+
+                await save_images(client, why, decision, _namespaces(arguments), arguments.images)
+            return code
 
         if not arguments.subject:
             raise ValueError('the subject is empty')
@@ -51,6 +63,11 @@ def run(arguments: argparse.Namespace) -> int:
         return 0
 
     return ask(arguments, question, names_robot=True)
+
+
+def _namespaces(arguments: argparse.Namespace) -> dict[str, str]:
+    described = arguments.described.robots if arguments.described else ()
+    return {robot.name: robot.namespace for robot in described}
 
 
 async def _explain(
@@ -64,8 +81,7 @@ async def _explain(
     from swarm_consensus.views.history.reader import EventLogError, EventLogReader
 
     status = await client.status(timeout=arguments.timeout)
-    described = arguments.described.robots if arguments.described else ()
-    namespaces = {robot.name: robot.namespace for robot in described}
+    namespaces = _namespaces(arguments)
 
     async def read(robot: str, stream: str, **options: Any) -> Any:
         log = client.log if robot == status.robot else client.log.of(namespaces.get(robot, robot))

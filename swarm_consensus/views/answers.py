@@ -1,8 +1,9 @@
 """
 The robots' answers on one subject, and the age of the evidence that last supported them.
 
-Only a read gives the age: a message may have waited in a latched topic, and its stamp is from
-another clock. The age counts from the start of the read, so it is never too low.
+A read gives the age, which counts from the start of the read, and so is never too low. Until the
+first read, a message gives it only if the observer knows when that was published: it may have
+waited in a latched topic, and its stamp is from another clock.
 """
 
 from __future__ import annotations
@@ -58,13 +59,23 @@ class SubjectAnswers:
         # When a robot was last asked for an answer that the view lacks.
         self._searched_ns: int | None = None
 
-    def add(self, robot: str, decision: Decision) -> None:
-        """Add an answer or an expiry; an answer older than the known one is ignored."""
+    def add(self, robot: str, decision: Decision, published_ns: int | None = None) -> bool:
+        """
+        Add an answer or an expiry, unless it is older than the known one.
+
+        :returns: whether the robot's answer has changed.
+        """
         self._recent[robot] = decision
         known = self._answers.get(robot)
         restarts = decision.level is not Level.COMMITTED and may_be_forgotten(decision.subject)
         if known is None or restarts or _order(known.decision) <= _order(decision):
             self._store(robot, decision)
+        answer = self._answers[robot]
+        if answer is known:
+            return False
+        if published_ns is not None and has_support_age(decision) and not decision.expired:
+            answer.supported_ns = published_ns - round(decision.oldest_age_s * SECOND)
+        return True
 
     def _store(self, robot: str, decision: Decision) -> None:
         known = self._answers.get(robot)
@@ -156,9 +167,16 @@ class SubjectAnswers:
             # Fused revisions belong to one robot, so the view stays with the one that it has read.
             shared = (0, 0) if answer.decision.level is Level.FUSED else order
             # Prefer robots with a fresh status; the others' answers may be outdated.
-            return robot in heard, shared, not answer.decision.expired, answer.was_read, order
+            has_age = answer.supported_ns is not None
+            is_in_force = not answer.decision.expired
+            return robot in heard, shared, is_in_force, answer.was_read, has_age, order
 
         return max(sorted(self._answers), key=rank, default='')
+
+    def shown(self, heard: Collection[str], now_ns: int) -> RobotDecision | None:
+        """Return the answer that stands for the swarm."""
+        robot = self.foremost(heard)
+        return _row(robot, self._answers[robot], now_ns) if robot else None
 
     def look(self, now_ns: int) -> dict[str, RobotDecision]:
         """Return the answers, sorted by robot."""

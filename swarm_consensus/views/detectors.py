@@ -39,6 +39,7 @@ class DetectorRow:
     :param rate_hz: images processed per second; None if there is no current value.
     :param detections: summary of its newest result; '' if it reports none.
     :param old_s: age of that result if it is out of date, else None.
+    :param age_s: its age in any case; a node reports its result only once a second.
     """
 
     robot: str
@@ -50,6 +51,7 @@ class DetectorRow:
     rate_hz: float | None
     detections: str
     old_s: float | None
+    age_s: float | None = None
 
 
 @value
@@ -143,6 +145,7 @@ def _row(status: StageStatus, age_s: float, later_problems: list[str]) -> Detect
         rate_hz=rate_hz if current else None,
         detections=values.get('last_detections', ''),
         old_s=None if current or result_age_s is None else result_age_s + age_s,
+        age_s=None if result_age_s is None else math.ceil(result_age_s + age_s),
     )
 
 

@@ -23,16 +23,20 @@ from swarm_consensus.views.links import (
     progress_problems,
     quiet_peers,
 )
-from swarm_consensus.views.subjects import SubjectViews
+from swarm_consensus.views.subjects import LiveMessage, SubjectViews
 from swarm_consensus.views.traffic import Rates
 from swarm_consensus.views.values import ObjectLine, RobotRow, SubjectView, SwarmView, WorkView
 from swarm_consensus.views.zones.cameras import ReportedView
+
+# The messages that a latched topic has kept arrive within this time.
+LATCHED_NS = SECOND // 2
 
 
 @dataclass(slots=True)
 class _Robot:
     status: RobotStatus
     told_ns: int
+    first_told_ns: int
     rates: Rates = field(default_factory=Rates)
     findings: tuple[Finding, ...] | None = None
     findings_ns: int = 0
@@ -86,7 +90,7 @@ class Picture:
         if robot is None or status.incarnation > robot.status.incarnation:
             if robot is not None:
                 self._subjects.rebooted(status.robot)
-            robot = self._robots[status.robot] = _Robot(status, now_ns)
+            robot = self._robots[status.robot] = _Robot(status, now_ns, now_ns)
         elif status.incarnation < robot.status.incarnation:
             return
         robot.status, robot.told_ns = replace(status, radio=robot.status.radio), now_ns
@@ -120,17 +124,44 @@ class Picture:
         if name in self._robots:
             self._subjects.fusions[name] = fusions
 
-    def tell_decision(self, robot: str, decision: Decision, time_ns: int) -> None:
+    def tell_decision(
+        self, robot: str, decision: Decision, time_ns: int, live: LiveMessage | None = None
+    ) -> None:
         """
         Add a decision.
 
         :param time_ns: when the robot learned of it, in ns on its own clock; 0 for a decision
             from its snapshot, which is in force but is no event.
+        :param live: None if the message may be old; see `live_message`.
         """
         if time_ns:
             self._log.tell(robot, decision, time_ns)
         if decision.status.answered or decision.expired:
-            self._subjects.tell_answer(robot, decision)
+            self._subjects.tell_answer(robot, decision, live)
+
+    def live_message(self, name: str, stamp_ns: int, now_ns: int) -> LiveMessage | None:
+        """Return the times of a robot's message, or None if they are not known well enough."""
+        robot = self._robots.get(name)
+        if robot is None or now_ns - robot.told_ns > self._stale_ns:
+            return None
+        # The first status may be latched and old, and so give a wrong difference of the clocks.
+        if robot.told_ns - robot.first_told_ns < LATCHED_NS:
+            return None
+        published_ns = min(now_ns, stamp_ns - robot.clock_offset_ns)
+        return (
+            LiveMessage(published_ns, now_ns) if now_ns - published_ns <= self._stale_ns else None
+        )
+
+    def tell_listed_answer(self, robot: str, decision: Decision) -> None:
+        """Add an answer that a robot has in force, but may not have published lately."""
+        if decision.status.answered or decision.expired:
+            self._subjects.tell_listed_answer(robot, decision)
+
+    def record_answers(self, now_ns: int) -> None:
+        """Extend the time lines of the answers; call this about twice a second."""
+        heard = self._heard(now_ns)
+        with_quorum = {name for name, status in heard.items() if status.has_quorum}
+        self._subjects.record_answers(heard.keys(), with_quorum, now_ns)
 
     def begin_reads(self, now_ns: int, count_max: int) -> list[AnswerRead]:
         """Return the answers that the caller should read now, and pass to `end_read`."""
@@ -171,7 +202,7 @@ class Picture:
         elif (robot := self._robots.get(name)) is not None:
             # A slow model delivers views that the robot already rejects as too old.
             born_ns = min(now_ns, view.stamp_ns - robot.clock_offset_ns)
-            self._subjects.tell_zone_view(name, view, born_ns)
+            self._subjects.tell_zone_view(name, view, born_ns, now_ns)
 
     def tell_work(self, work: WorkView) -> None:
         """Store the tasks and missions reported by a robot."""

@@ -204,14 +204,13 @@ class RobotReports:
         reports.condition = DutyRow(battery=level, code=code, reason=reason)
         reports.condition_s = now_s
 
-    def add_hold(self, namespace: str, stops: Iterable[str], reason: str) -> None:
-        """Add a message of the topic `stop_state`."""
+    def add_hold(
+        self, namespace: str, stops: Iterable[str], reason: str, motion: int, *, has_gate: bool
+    ) -> None:
+        """Add a message of the topic `stop_state`; an invalid motion counts as not reported."""
         reports = self._of(namespace)
-        reports.stops, reports.hold = tuple(stops), reason
-
-    def add_motion(self, namespace: str, motion: int, *, has_gate: bool) -> None:
-        """Store the motion from `stop_state`; an invalid value counts as not reported."""
-        reports = self._of(namespace)
+        reports.stops = tuple(stops)
+        reports.hold = reason
         reports.motion = next((each for each in Motion if each == motion), None)
         reports.has_gate = has_gate
 

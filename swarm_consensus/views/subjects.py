@@ -10,23 +10,36 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.core.decide.fusion.contradiction import is_rejected
 from swarm_consensus.core.decide.fusion.rules import LOG_RATIO_MIN, Floats, fuse, normalise
 from swarm_consensus.core.decide.policy.settings import serving
 from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.decide.values.types import Decision
-from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
+from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, seen_log_likelihood
 from swarm_consensus.core.radio.wire.hashes import labels_hash
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
 from swarm_consensus.views.answers import AnswerRead, SubjectAnswers
+from swarm_consensus.views.evidence.doubts import answer_doubt
 from swarm_consensus.views.numbers import LastMeasurement, are_at_one, measurement_rows
+from swarm_consensus.views.timelines import SpanRecorder, SpanState
 from swarm_consensus.views.values import BeliefRow, SubjectView
-from swarm_consensus.views.zones.cameras import ReportedView, ZoneCameras
+from swarm_consensus.views.zones.cameras import NOT_IN_VIEW, ReportedView, ZoneCameras
 
 # Display limits; the most recently reported subjects are kept.
 SUBJECTS_MAX = 200
 LABELS_MAX = 1_000
+# The time lines of one subject; any node can name further cameras.
+LINES_MAX = 256
+
+
+@value
+class LiveMessage:
+    """The times of a message that has not waited in a latched topic, on the observer's clock."""
+
+    published_ns: int
+    received_ns: int
 
 
 @dataclass(slots=True)
@@ -42,6 +55,8 @@ class _Told:
     measurements: dict[str, LastMeasurement] = field(default_factory=dict)
     answers: SubjectAnswers = field(default_factory=SubjectAnswers)
     cameras: ZoneCameras | None = None
+    # By robot; '' has the answer.
+    lines: dict[str, SpanRecorder] = field(default_factory=dict)
 
 
 class SubjectViews:
@@ -59,6 +74,9 @@ class SubjectViews:
         self.fusions: dict[str, Mapping[str, str]] = {}
         self._told: OrderedDict[str, _Told] = OrderedDict()
         self._labels: OrderedDict[int, tuple[str, ...]] = OrderedDict()
+        # The robots that were heard, and those that had a quorum, at the last `record_answers`.
+        self._heard: Collection[str] = ()
+        self._with_quorum: Collection[str] = ()
 
     def _of(self, subject: str) -> _Told:
         told = self._told.get(subject)
@@ -95,24 +113,78 @@ class SubjectViews:
             if len(self._labels) > SUBJECTS_MAX:
                 self._labels.popitem(last=False)
         belief = _Belief(told_hash, tuple(log_likelihood), now_ns)
-        self._of(subject).beliefs[robot] = belief
+        told = self._of(subject)
+        told.beliefs[robot] = belief
+        best = belief.log_likelihood.index(max(log_likelihood))
+        names = self._labels.get(told_hash, ())
+        label = names[best] if best < len(names) else f'#{best}'
+        self._record(told, robot, SpanState.KNOWN, label, now_ns)
         return True
 
     def tell_measurement(
         self, robot: str, subject: str, numbers: tuple[MeasuredNumber, ...], now_ns: int
     ) -> None:
         """Add a robot's valid measurement."""
-        self._of(subject).measurements[robot] = LastMeasurement(numbers, now_ns)
+        told = self._of(subject)
+        told.measurements[robot] = LastMeasurement(numbers, now_ns)
+        self._record(told, robot, SpanState.KNOWN, '', now_ns)
 
-    def tell_zone_view(self, robot: str, view: ReportedView, born_ns: int) -> None:
+    def tell_zone_view(self, robot: str, view: ReportedView, born_ns: int, now_ns: int) -> None:
         """Add a camera's valid view of a zone, whose image was taken at `born_ns`."""
-        told = self._of(view.subject.partition(CAMERA_MARK)[0])
+        subject, mark, camera = view.subject.partition(CAMERA_MARK)
+        told = self._of(subject)
         told.cameras = told.cameras or ZoneCameras()
         told.cameras.add(robot, view, born_ns)
+        line = robot + mark + camera
+        if any(view.cells):
+            absent, present = seen_log_likelihood(view.cells)
+            self._record(told, line, SpanState.KNOWN, PRESENCE_LABELS[present > absent], now_ns)
+        else:
+            self._record(told, line, SpanState.OUTAGE, NOT_IN_VIEW, now_ns)
 
-    def tell_answer(self, robot: str, decision: Decision) -> None:
-        """Add a decision that has an answer, or has expired."""
-        self._of(decision.subject).answers.add(robot, decision)
+    def tell_answer(self, robot: str, decision: Decision, live: LiveMessage | None = None) -> None:
+        """Add a decision that has an answer, or has expired; `live` is None if it may be old."""
+        told = self._of(decision.subject)
+        has_changed = told.answers.add(robot, decision, None if live is None else live.published_ns)
+        if has_changed and live is not None:
+            self._record_answer(told, live.received_ns)
+
+    def tell_listed_answer(self, robot: str, decision: Decision) -> None:
+        """Add an answer in force if it is unknown, unless that would evict another subject."""
+        told = self._told.get(decision.subject)
+        has_room = told is not None or len(self._told) < SUBJECTS_MAX
+        is_known = told is not None and bool(told.answers.foremost(()))
+        if has_room and not is_known:
+            self.tell_answer(robot, decision)
+
+    def record_answers(
+        self, heard: Collection[str], with_quorum: Collection[str], now_ns: int
+    ) -> None:
+        """Extend the time lines of the answers, which become doubtful without any message."""
+        self._heard = heard
+        self._with_quorum = with_quorum
+        for told in self._told.values():
+            self._record_answer(told, now_ns)
+
+    def _record_answer(self, told: _Told, now_ns: int) -> None:
+        answer = told.answers.shown(self._heard, now_ns)
+        if answer is None:
+            return
+        doubt = answer_doubt(answer, self._heard, self._with_quorum)
+        if answer.expired:
+            self._record(told, '', SpanState.WITHDRAWN, '', now_ns)
+        elif doubt:
+            self._record(told, '', SpanState.OUTAGE, doubt, now_ns)
+        else:
+            state = SpanState.KNOWN if answer.status == 'DECIDED' else SpanState.GUESS
+            self._record(told, '', state, '' if answer.numbers else answer.choice, now_ns)
+
+    def _record(self, told: _Told, line: str, state: SpanState, text: str, now_ns: int) -> None:
+        if line not in told.lines:
+            if line and len(told.lines) >= LINES_MAX:
+                return
+            told.lines[line] = SpanRecorder(self._belief_age_max_ns)
+        told.lines[line].add(state, text, now_ns)
 
     def begin_reads(self, heard: Collection[str], now_ns: int, count_max: int) -> list[AnswerRead]:
         """Return the reads that are due, the most overdue first."""
@@ -218,6 +290,7 @@ class SubjectViews:
             tuple(answers.values()),
             answers.get(told.answers.foremost(heard)),
             are_at_one(answers[robot] for robot in answers if robot in heard),
+            timelines=tuple(told.lines[line].look(line, now_ns) for line in sorted(told.lines)),
         )
         if told.cameras is None:
             return view

@@ -15,6 +15,7 @@ from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.views.detectors import DetectorRow
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.right_of_way import RightOfWayView
+from swarm_consensus.views.timelines import Timeline
 from swarm_consensus.views.zones.state import ZoneState
 
 
@@ -207,6 +208,7 @@ class SubjectView:
         with `fusion: any`; empty if there are none. The swarm's own fusion follows the whole
         policy instead.
     :param zone: the subject's zone, once a camera has reported on it; `together` is then empty.
+    :param timelines: that of the answer, if there was one, and then those of the robots.
     """
 
     subject: str
@@ -217,6 +219,7 @@ class SubjectView:
     answer: RobotDecision | None
     at_one: bool
     zone: ZoneState | None = None
+    timelines: tuple[Timeline, ...] = ()
 
 
 @value
@@ -226,6 +229,7 @@ class DecisionLine:
 
     :param time_ns: when the first reporting robot learned of it, in ns on its own clock.
     :param known_by: robots that have reported it.
+    :param returned: whether the line reports that an expired decision is in force again.
     """
 
     time_ns: int
@@ -242,6 +246,7 @@ class DecisionLine:
     latency_s: float
     reason: str
     known_by: tuple[str, ...]
+    returned: bool = False
 
     @property
     def numbers(self) -> tuple[NumberEstimate, ...]:

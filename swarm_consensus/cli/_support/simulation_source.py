@@ -48,7 +48,7 @@ from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
-from swarm_consensus.views.subjects import SUBJECTS_MAX
+from swarm_consensus.views.subjects import SUBJECTS_MAX, LiveMessage
 from swarm_consensus.views.values import (
     DutyRow,
     MissionLine,
@@ -98,6 +98,7 @@ class SimulationSource:
             self._picture.tell_work(work)
             self._picture.tell_objects(scene.objects)
             self._read_answers()
+            self._picture.record_answers(self._swarm.world.now_ns)
         return self._with_stored(scene)
 
     def look(self) -> SwarmView:
@@ -190,7 +191,8 @@ class SimulationSource:
         elif isinstance(output, DecisionMade):
             time_ns = 0 if type(output) is DecisionRepeated else time.time_ns()
             with self._lock:
-                self._picture.tell_decision(robot, output.decision, time_ns)
+                live = LiveMessage(now_ns, now_ns)
+                self._picture.tell_decision(robot, output.decision, time_ns, live)
         elif isinstance(output, DecisionsRestored):
             with self._lock:
                 for decision in output.decisions:

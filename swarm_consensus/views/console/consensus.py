@@ -18,7 +18,9 @@ def consensus_collections(view: SwarmView) -> Collections:
     """Return `summary` and the lists of a snapshot; the ID of an item is its position."""
     # Each robot's answer names all voters, which grows with the square of the swarm's size.
     subjects = tuple(
-        replace(subject, answers=tuple(replace(each, voters=()) for each in subject.answers))
+        replace(
+            subject, answers=tuple(replace(x, voters=()) for x in subject.answers), timelines=()
+        )
         for subject in view.subjects
     )
     view = replace(view, subjects=subjects)

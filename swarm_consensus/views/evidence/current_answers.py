@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from swarm_consensus.views.evidence.doubts import answer_doubts
-from swarm_consensus.views.evidence.lists import Row, answer_row, current_beliefs
+from swarm_consensus.views.evidence.lists import Row, answer_row, current_beliefs, timeline_rows
 from swarm_consensus.views.values import SubjectView, SwarmView
+
+CARD_ROBOTS_MAX = 4
 
 
 def current_answers(view: SwarmView, count: int) -> Row:
@@ -19,6 +21,7 @@ def current_answers(view: SwarmView, count: int) -> Row:
         | {
             'known_s': _known_since_s(subject, view),
             'sightings': current_beliefs(subject)['beliefs'],
+            'timelines': timeline_rows(subject, CARD_ROBOTS_MAX),
             'unseen': subject.zone.unseen_text if subject.zone else None,
         }
         for subject in subjects[:count]

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
+import math
 from typing import Any
 
 import msgspec
@@ -36,10 +38,12 @@ class FoundEvidence:
 
     :param record: None if no robot has one.
     :param problems: why robots that were tried have none, by robot.
+    :param time_s: when the record's robot wrote it, on its wall clock.
     """
 
     record: EvidenceRecord | None
     problems: dict[str, str]
+    time_s: float = 0.0
 
 
 def has_evidence(line: DecisionLine) -> bool:
@@ -62,11 +66,14 @@ async def find_decision(reader: EventLogReader, view: SwarmView, key: DecisionId
     for line in view.decisions:
         if decision_id(line) == str(key):
             return line
-    message = (await _logged(reader, heard_robots(view), key)).value
+    logged = await _logged(reader, heard_robots(view), key)
+    message = logged.value
+    is_answer = Status(message.status).answered and bool(message.voters) and key.level != 'fused'
     return DecisionLine(
         _stamp_ns(message), message.subject, message.choice, message.revision,
         message.confidence, key.level, Status(message.status).name, message.index, message.term,
         message.proposer, tuple(message.voters), message.latency, message.reason, (key.robot,),
+        returned=is_answer and not message.latency and _is_at(logged, key.time_ms),
     )  # fmt: skip
 
 
@@ -76,12 +83,16 @@ async def find_evidence(
     """Return the exact record of a decision if a robot has it, or else another robot's."""
     others = [each for each in (key.robot, *line.voters, *heard) if each in heard]
     robots = [line.proposer] if line.level == 'fused' else [line.proposer, *others]
+    if line.returned:
+        # Each robot sees a return by itself.
+        robots = [each for each in line.known_by if each in heard] or [key.robot]
     problems: dict[str, str] = {}
     for robot in list(dict.fromkeys(filter(None, robots)))[:ROBOTS_ASKED_MAX]:
         try:
             if robot not in heard:
                 raise EventLogError(NOT_HEARD)
-            return FoundEvidence(await _recorded(reader, heard, robot, key, line), problems)
+            record, time_s = await _recorded(reader, heard, robot, key, line)
+            return FoundEvidence(record, problems, time_s)
         except EventLogError as error:
             problems[robot] = str(error)
     return FoundEvidence(None, problems)
@@ -103,12 +114,9 @@ async def _logged(reader: EventLogReader, heard: Sequence[str], key: DecisionId)
         message = record.value
         if not hasattr(message, 'revision'):
             return False
-        times_ms = (record.time_s * MS_PER_S, _stamp_ns(message) / 1e6)
         # A decision shares its revision with its expiries, which only the time tells apart.
         is_expiry = message.revision > 0 and message.status == Status.UNDECIDED
-        in_time = (any_time and not is_expiry) or any(
-            abs(each - key.time_ms) < 2.0 for each in times_ms
-        )
+        in_time = (any_time and not is_expiry) or _is_at(record, key.time_ms)
         return in_time and (message.subject, message.level, message.revision) == wanted
 
     with suppress(NotRecordedError):
@@ -117,27 +125,37 @@ async def _logged(reader: EventLogReader, heard: Sequence[str], key: DecisionId)
     return await newest(reader, robot, 'decisions', matches)
 
 
+def _is_at(record: LoggedRecord, time_ms: int) -> bool:
+    """Return whether a record of `decisions` has this time, as its own or as its stamp."""
+    times_ms = (record.time_s * MS_PER_S, _stamp_ns(record.value) / 1e6)
+    return any(abs(each - time_ms) < 2.0 for each in times_ms)
+
+
 async def _recorded(
     reader: EventLogReader, heard: Sequence[str], robot: str, key: DecisionId, line: DecisionLine
-) -> EvidenceRecord:
-    """Return a robot's record of a decision's evidence."""
+) -> tuple[EvidenceRecord, float]:
+    """Return a robot's record of a decision's evidence, and its time."""
+    # Without a time, the question is about the present answer, which may have returned since.
+    is_reached = _reached(line, takes_returns=line.returned or not key.time_ms)
+    search = partial(_search, reader, robot, line, is_reached)
     if line.level == 'fused':
         # An answer whose confidence has only drifted has the record of an earlier revision.
         time_s = (await _logged(reader, heard, key)).time_s
-        return await _search(reader, robot, line, time_s + WRITTEN_S, time_s + LAG_S)
+        return await search(time_s + WRITTEN_S, time_s + LAG_S)
+    time_s = key.time_ms / MS_PER_S
     with suppress(NotRecordedError):
-        return await _search(reader, robot, line, key.time_ms / MS_PER_S + WRITTEN_S)
-    return await _search(reader, robot, line, None)
+        return await search(time_s + WRITTEN_S, time_s + LAG_S if line.returned else math.inf)
+    return await search(None, math.inf)
 
 
 async def _search(
     reader: EventLogReader,
     robot: str,
     line: DecisionLine,
+    is_reached: Callable[[Any], bool],
     before_s: float | None,
-    latest_s: float = float('inf'),
-) -> EvidenceRecord:
-    is_reached = _reached(line)
+    latest_s: float,
+) -> tuple[EvidenceRecord, float]:
     found = await newest(
         reader, robot, 'evidence', lambda x: x.time_s <= latest_s and is_reached(x.value), before_s
     )
@@ -145,18 +163,25 @@ async def _search(
         record = msgspec.convert(found.value, EvidenceRecord)
     except msgspec.ValidationError as error:
         raise EventLogError(f'evidence record {found.offset} is invalid: {error}') from None
-    same = (record.subject, record.index, record.voters) == (line.subject, line.index, line.voters)
+    if not _explains(record, line):
+        raise NotRecordedError("the stream 'evidence' has no matching record")
+    return record, found.time_s
+
+
+def _explains(record: EvidenceRecord, line: DecisionLine) -> bool:
+    if (record.subject, record.index) != (line.subject, line.index):
+        return False
+    # Other robots than its voters may bring a decision back.
+    if not record.returned and (line.returned or record.voters != line.voters):
+        return False
     if parse_estimates(line.choice):
         # The numbers and the status of an answer change within its revision.
-        same &= record.revision == line.revision
-    else:
-        same &= (record.choice, record.status.name) == (line.choice, line.status)
-    if not same or (record.revision != line.revision and line.level != 'fused'):
-        raise NotRecordedError("the stream 'evidence' has no matching record")
-    return record
+        return record.revision == line.revision
+    is_same = (record.choice, record.status.name) == (line.choice, line.status)
+    return is_same and (record.revision == line.revision or line.level == 'fused')
 
 
-def _reached(line: DecisionLine) -> Callable[[Any], bool]:
+def _reached(line: DecisionLine, *, takes_returns: bool) -> Callable[[Any], bool]:
     """Return a test for the record at which a backward search ends, with or without success."""
     level = Level[line.level.upper()]
 
@@ -165,6 +190,10 @@ def _reached(line: DecisionLine) -> Callable[[Any], bool]:
         try:
             if fields['level'] != level:
                 return False
+            if fields.get('returned') and level is not Level.FUSED:
+                # A return is written later, so it says nothing about the order of the others.
+                given = fields['subject'], fields['revision'], fields['index']
+                return takes_returns and given == (line.subject, line.revision, line.index)
             if level is Level.COMMITTED:
                 return bool(fields['index'] <= line.index)
             return bool(fields['subject'] == line.subject and fields['revision'] <= line.revision)

@@ -22,6 +22,7 @@ from swarm_consensus.views.evidence.explanation import (
     EvidenceQuality,
     Explanation,
     PolicyCheck,
+    RecordOrigin,
     Stance,
     Testimony,
     in_order,
@@ -90,7 +91,7 @@ def _base(line: DecisionLine, sentence: str, quality: EvidenceQuality, note: str
         ('Level', LEVELS[line.level] if line.revision else line.level),
         ('Fused by' if line.level == 'fused' else 'Proposed by', line.proposer),
         ('Revision', place),
-        ('Remark', line.reason if line.revision else ''),
+        ('Remark', line.reason if line.revision and not line.expired else ''),
     )
     title = f'{line.subject}: {line.choice or ("a value" if line.revision else "no answer")}'
     return Explanation(title, sentence, quality, note, line.status, line.time_ns / 1e9, facts=facts)
@@ -98,11 +99,12 @@ def _base(line: DecisionLine, sentence: str, quality: EvidenceQuality, note: str
 
 def _expiry(line: DecisionLine) -> Explanation:
     sentence = (
-        f'Revision {line.revision} of {line.subject} has expired on {names_text(line.known_by)}.'
+        f'Revision {line.revision} of {line.subject} went out of force on '
+        f'{names_text(line.known_by)}: {line.reason}.'
     )
-    note = 'The decision returns when evidence supports it again.'
+    note = 'It returns when the beliefs support it again. Robots record them only with an answer.'
     base = _base(line, sentence, EvidenceQuality.NONE, note)
-    return replace(base, title=f'{line.subject}: expired', settled=True)
+    return replace(base, title=f'{line.subject}: no answer', settled=True, unanswered=line.subject)
 
 
 def _without_beliefs(line: DecisionLine) -> Explanation:
@@ -113,7 +115,8 @@ def _without_beliefs(line: DecisionLine) -> Explanation:
     else:
         sentence = f'{names_text(line.known_by)} got no answer on {line.subject}: {line.reason}.'
         note = 'Robots record beliefs only with an answer.'
-    return replace(_base(line, sentence, EvidenceQuality.NONE, note), settled=True)
+    base = _base(line, sentence, EvidenceQuality.NONE, note)
+    return replace(base, settled=True, unanswered='' if line.revision else line.subject)
 
 
 def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
@@ -128,6 +131,8 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
             note = f'The value was proposed, and proposals leave no record. {note}'
         return _base(line, sentence, EvidenceQuality.UNAVAILABLE, note)
     present_choice = line.choice
+    if record.returned:
+        line = replace(line, voters=record.voters, confidence=record.confidence)
     if line.numbers:
         # The record explains the revision, not what newer measurements have made of it.
         line = replace(line, choice=record.choice, status=record.status.name)
@@ -150,6 +155,8 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
     note = ' '.join(doubts) or (
         f'These are the {_evidence_word(line)} that counted, recorded by {record.robot}.'
     )
+    if record.returned:
+        note += ' They have brought the decision back, after it had expired or was withdrawn.'
     if present_choice != line.choice:
         note += f' Programs got {present_choice}, which also allows for changes since.'
     base = _base(line, sentence, quality, note)
@@ -161,6 +168,7 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
         checks=_checks(line, record, count),
         facts=(*_policy_facts(record), *base.facts),
         settled=not found.problems,
+        origin=None if quantities else RecordOrigin(line.subject, record.robot, found.time_s),
     )
 
 
@@ -249,7 +257,7 @@ def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[Pol
         confidence >= policy.confidence,
     )
     # A fused subject stays open, so its latency is not the time that an answer took.
-    took = '' if line.level == 'fused' else f'{line.latency_s:.2f} s'
+    took = '' if line.level == 'fused' or record.returned else f'{line.latency_s:.2f} s'
     # The robots give no other answer of that rule without a quorum.
     is_sighting = _has_own_places(record) and count < policy.quorum
     demanded = 'one sure sighting' if is_sighting else robots_text(policy.quorum)

@@ -2,23 +2,25 @@
 
 from __future__ import annotations
 
-from swarm_consensus.views.values import SubjectView, SwarmView
+from collections.abc import Container
+
+from swarm_consensus.views.values import RobotDecision, SwarmView
 
 # An answer whose evidence is older than this is shown as last known.
 EVIDENCE_CURRENT_S = 10.0
-AGE_UNKNOWN = 'age unknown'
 
 
 def answer_doubts(view: SwarmView) -> dict[str, str]:
     """Return, by subject, why its answer may be outdated; '' if it is current."""
     heard = {row.robot for row in view.robots if row.heard}
     with_quorum = {row.robot for row in view.robots if row.has_quorum}
-    return {each.subject: answer_doubt(each, heard, with_quorum) for each in view.subjects}
+    return {each.subject: answer_doubt(each.answer, heard, with_quorum) for each in view.subjects}
 
 
-def answer_doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -> str:
+def answer_doubt(
+    answer: RobotDecision | None, heard: Container[str], with_quorum: Container[str]
+) -> str:
     """Return why the answer may be outdated; '' if it is current, or if there is none."""
-    answer = subject.answer
     if answer is None:
         return ''
     if answer.expired:
@@ -30,5 +32,5 @@ def answer_doubt(subject: SubjectView, heard: set[str], with_quorum: set[str]) -
     if answer.proposed:
         return ''
     if answer.oldest_age_s is None:
-        return AGE_UNKNOWN
+        return 'age unknown'
     return 'no recent evidence' if answer.oldest_age_s > EVIDENCE_CURRENT_S else ''

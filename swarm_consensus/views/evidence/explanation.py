@@ -63,6 +63,15 @@ class PolicyCheck:
 
 
 @value
+class RecordOrigin:
+    """The robot that has recorded the evidence on a subject, and the time on its wall clock."""
+
+    subject: str
+    robot: str
+    time_s: float
+
+
+@value
 class Explanation:
     """
     Why the swarm has an answer or an object.
@@ -73,6 +82,8 @@ class Explanation:
     :param facts: names and texts that describe the rule.
     :param decision: id of the decision that gave an object its label.
     :param settled: whether asking again would give the same result.
+    :param origin: the record of the beliefs, by which the robots find their images.
+    :param unanswered: the subject if it has no answer, so that its present beliefs can be offered.
     """
 
     title: str
@@ -87,6 +98,8 @@ class Explanation:
     facts: tuple[tuple[str, str], ...] = ()
     decision: str = ''
     settled: bool = False
+    origin: RecordOrigin | None = None
+    unanswered: str = ''
 
 
 def age_text(age_s: float | None) -> str:

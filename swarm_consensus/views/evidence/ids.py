@@ -50,8 +50,9 @@ class DecisionId:
 
 def decision_id(line: DecisionLine) -> str:
     """Return the id of a line of the decision log."""
-    # An expiry is the report of a robot, whichever one proposed the decision.
-    robot = line.proposer if line.proposer and not line.expired else line.known_by[0]
+    # An expiry or a return is the report of a robot, whichever one proposed the decision.
+    is_report = line.expired or line.returned
+    robot = line.proposer if line.proposer and not is_report else line.known_by[0]
     time_ms = max(0, line.time_ns // MILLISECOND)
     return str(DecisionId(time_ms, robot, line.level, line.revision, line.subject))
 

@@ -10,6 +10,7 @@ from swarm_consensus.views.evidence.doubts import answer_doubts
 from swarm_consensus.views.evidence.explanation import names_text, support_text
 from swarm_consensus.views.evidence.ids import answer_id, decision_id
 from swarm_consensus.views.numbers import INTERVAL
+from swarm_consensus.views.timelines import spans_in_window
 from swarm_consensus.views.values import (
     DecisionLine,
     ObjectLine,
@@ -20,6 +21,8 @@ from swarm_consensus.views.values import (
 
 T = TypeVar('T')
 Row = dict[str, Any]
+# The first labels of a subject keep their colours in its time lines.
+COLOURED_LABELS_MAX = 4
 
 
 def decision_lists(view: SwarmView, search: str, count: int) -> dict[str, Row]:
@@ -66,6 +69,19 @@ def current_beliefs(subject: SubjectView) -> Row:
     return {'subject': subject.subject, 'beliefs': beliefs, 'differing': answers}
 
 
+def timeline_rows(subject: SubjectView, robots_max: int | None = None) -> Row:
+    """Return the time line of the answer, and those of the robots that have changed most."""
+    lines = {each.robot: spans_in_window(each) for each in subject.timelines}
+    answer = lines.pop('', [])
+    shown = sorted(lines, key=lambda robot: -len(lines[robot]))[:robots_max]
+    return {
+        'labels': subject.labels[:COLOURED_LABELS_MAX],
+        'answer': answer,
+        'robots': [{'robot': robot, 'spans': lines[robot]} for robot in shown],
+        'left_out': len(lines) - len(shown),
+    }
+
+
 def _answer_texts(subject: SubjectView) -> tuple[str, ...]:
     x = subject.answer
     return (subject.subject, *(() if x is None else (x.choice, x.status, x.level, *x.voters)))
@@ -97,6 +113,7 @@ def answer_row(subject: SubjectView, view: SwarmView, doubt: str) -> Row:
             'choice': answer.choice,
             'sure': '' if answer.expired else _sure(answer),
             'expired': answer.expired,
+            'reason': answer.reason,
             'evidence': support_text(answer),
             'status': answer.status,
             'level': answer.level,
@@ -106,6 +123,7 @@ def answer_row(subject: SubjectView, view: SwarmView, doubt: str) -> Row:
 
 def _decision(line: DecisionLine) -> Row:
     has_answer = line.revision and not line.expired
+    is_report = line.expired or line.returned
     return {
         'id': decision_id(line),
         'time_s': round(line.time_ns / 1e9, 3),
@@ -116,8 +134,9 @@ def _decision(line: DecisionLine) -> Row:
         'level': f'fused by {line.proposer}'
         if line.level == 'fused' and line.proposer
         else line.level,
-        'reason': line.reason,
-        'robots': names_text(line.known_by if line.expired else line.voters) or line.proposer,
+        'expired': line.expired,
+        'reason': 'in force again' if line.returned else line.reason,
+        'robots': names_text(line.known_by if is_report else line.voters) or line.proposer,
     }
 
 

@@ -49,6 +49,7 @@ from swarm_consensus.msg import (
 from swarm_consensus.srv import Read
 from swarm_consensus.views.answers import AnswerRead
 from swarm_consensus.views.detectors import Detectors
+from swarm_consensus.views.live.answer_listing import AnswerListing
 from swarm_consensus.views.live.answer_reader import AnswerReader
 from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
@@ -141,6 +142,7 @@ class SwarmObserver:
         self._asked: SwarmClient | None = None
         self._work = WorkFollower(node, self._on_work)
         self._answers = AnswerReader(node)
+        self._listing = AnswerListing(node, self._on_listed_answer)
         # Keyed by (swarm, robot), for all swarms.
         self._sights: dict[tuple[str, str], DiagnosticExtras] = {}
         self._detectors = Detectors()
@@ -174,6 +176,7 @@ class SwarmObserver:
         self._robot_nodes.close()
         self._work.close()
         self._answers.close()
+        self._listing.close()
         if self._asked is not None:
             self._asked.close()
             self._asked = None
@@ -357,12 +360,26 @@ class SwarmObserver:
         except ValueError as error:
             self._odd_message(sender, error)
             return
-        self._picture.tell_decision(sender.robot, decision, stamp_to_ns(message.stamp))
+        stamp_ns = stamp_to_ns(message.stamp)
+        live = self._picture.live_message(sender.robot, stamp_ns, self._clock.now_ns())
+        self._picture.tell_decision(sender.robot, decision, stamp_ns, live)
+
+    def _on_listed_answer(self, sender: RobotNode, message: Decision) -> None:
+        try:
+            decision = decision_from_message(message)
+        except ValueError as error:
+            self._odd_message(sender, error)
+            return
+        with self._lock:
+            if sender.swarm == self._swarm:
+                self._picture.tell_listed_answer(sender.robot, decision)
 
     def _read_answers(self) -> None:
         if self._closed:
             return
+        self._listing.end_if_complete()
         with self._lock:
+            self._picture.record_answers(self._clock.now_ns())
             senders = {sender.robot: sender for sender in self._ours()}
             reads = self._picture.begin_reads(self._clock.now_ns(), self._answers.free_slots())
         for read in reads:
@@ -422,9 +439,10 @@ class SwarmObserver:
 
     def _on_stop(self, sender: RobotNode, message: StopState) -> None:
         with self._lock:
-            self._reports.add_hold(sender.namespace, message.stops, message.reason)
             has_gate = message.incarnation != 0
-            self._reports.add_motion(sender.namespace, message.motion, has_gate=has_gate)
+            self._reports.add_hold(
+                sender.namespace, message.stops, message.reason, message.motion, has_gate=has_gate
+            )
 
     def _on_odom(self, sender: RobotNode, message: Odometry) -> None:
         place = _place(message.pose.pose.position)
@@ -448,7 +466,8 @@ class SwarmObserver:
         """Follow the work and the objects of one robot, preferably the leader."""
         if self._closed:
             return
-        robot = self.look().to_ask
+        view = self.look()
+        robot = view.to_ask
         namespace = self.namespace_of(robot)
         if not namespace:
             self._work.close()
@@ -461,9 +480,10 @@ class SwarmObserver:
             with self._lock:
                 self._picture.tell_objects(())
             self._asked.objects.on_map(self._on_map)
+        sender = next(each for each in self._robot_nodes.all() if each.namespace == namespace)
+        self._listing.follow(sender, next(x.incarnation for x in view.robots if x.robot == robot))
         if self._work.robot != robot or self._work.client is not self._asked:
-            name = next(x.name for x in self._robot_nodes.all() if x.namespace == namespace)
-            topics = topics_of(self._node, name, namespace)
+            topics = topics_of(self._node, sender.name, namespace)
             self._work.follow(robot, self._asked, topics)
 
     def _on_map(self, found: ObjectList) -> None:

@@ -143,7 +143,6 @@ def _state(grid: ZoneGrid, log_odds: Floats) -> ZoneState:
         middle=_middle(grid),
         unseen=tuple(map(tuple, grid.rectangles[is_unseen].round(3).tolist())),
         unseen_text=f'no robot sees {grid.describe(is_unseen)}' if is_unseen.any() else '',
-        has_sighting=bool(fuse_cells(log_odds).max() > 0.0),
     )
 
 

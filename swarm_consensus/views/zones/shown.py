@@ -13,7 +13,7 @@ from swarm_consensus.core.base.geometry.polygons import depth_inside
 from swarm_consensus.core.base.geometry.types import Point
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS
-from swarm_consensus.views.evidence.doubts import AGE_UNKNOWN, answer_doubt
+from swarm_consensus.views.evidence.doubts import answer_doubts
 from swarm_consensus.views.values import SubjectView, SwarmView
 from swarm_consensus.views.zones.state import ZoneState
 
@@ -41,12 +41,11 @@ class ShownZone:
 
 def shown_zones(view: SwarmView) -> list[ShownZone]:
     """Return the zones of a snapshot."""
-    heard = {row.robot for row in view.robots if row.heard}
-    with_quorum = {row.robot for row in view.robots if row.has_quorum}
+    doubts = answer_doubts(view)
     shown = []
     for subject in view.subjects:
         if (zone := subject.zone) is not None:
-            answer, remark = _answer(subject, zone, answer_doubt(subject, heard, with_quorum))
+            answer, remark = _answer(subject, zone, doubts[subject.subject])
             note = '; '.join(filter(None, (remark, zone.unseen_text)))
             shown.append(ShownZone(subject.subject, zone, answer, note))
     return shown
@@ -60,9 +59,6 @@ def _answer(subject: SubjectView, zone: ZoneState, doubt: str) -> tuple[str, str
     choice = answer.choice
     if answer.proposed or choice not in PRESENCE_LABELS:
         return NO_ANSWER, f'proposed: {choice}'
-    # The age is read up to a second after each change. Until then, the views vouch for it.
-    if doubt == AGE_UNKNOWN and zone.has_sighting == (choice == PRESENT):
-        doubt = ''
     if doubt:
         return NO_ANSWER, f'last known: {choice}, {doubt}'
     if answer.status != 'DECIDED':

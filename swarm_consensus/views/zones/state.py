@@ -15,11 +15,9 @@ class ZoneState:
     :param unseen: left, bottom, right and top of each cell that no current view covers. A cell may
         reach beyond the corners.
     :param unseen_text: these cells in words; '' if there are none.
-    :param has_sighting: whether the current views together favour `present`.
     """
 
     corners: tuple[Point, ...]
     middle: Point
     unseen: tuple[tuple[float, ...], ...]
     unseen_text: str
-    has_sighting: bool

@@ -1,8 +1,12 @@
 """Three real robots with one camera each answer `detect`, `zone`, `select` and `numbers`."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 from geometry_msgs.msg import TransformStamped
 import numpy as np
+import PIL.Image
 from sensor_msgs.msg import CameraInfo, Image
+from swarm_testing.commands import swarm
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.presence import SIDE, colour_detector, scene
@@ -87,17 +91,35 @@ def test_one_sighting_is_enough_and_a_blind_robot_is_no_evidence_of_absence(proc
         def undecided(cause):
             return lambda each: each.status == Decision.STATUS_UNDECIDED and cause in each.reason
 
+        def robots_with_a_person(shown, subject):
+            """Return the robots whose saved image shows a person, which is a red image."""
+            directory = tmp_path / subject
+            words = 'decide', subject, '--robot', 'robot_3', '--images', str(directory)
+            with ThreadPoolExecutor() as threads:
+                # The answer would expire if the cameras waited for the command.
+                command = threads.submit(swarm, *words)
+                show_until(shown, subject, lambda _: command.done())
+            assert command.result()[0] == 0, command.result()
+            return {
+                path.stem.rpartition('-')[2]
+                for path in directory.glob('*.jpg')
+                if np.median(PIL.Image.open(path).getchannel('R')) > 200
+            }
+
         show_until('empty empty covered', 'intruder', undecided('robot_3 (the camera'))
         show_until('person empty covered', 'intruder', decided('present'))
+        assert robots_with_a_person('person empty covered', 'intruder') == {'robot_1'}
         assert not any(each.choice == 'absent' for each in decisions if each.subject == 'intruder')
         show_until('empty empty empty', 'intruder', decided('absent'))
         show_until('empty empty frozen', 'intruder', undecided(''))
         show_until('person empty person', 'floor', decided('absent'))
         show_until('empty person empty', 'floor', decided('present'))
+        assert robots_with_a_person('empty person empty', 'floor') == {'robot_2'}
         show_until('empty covered empty', 'floor', undecided('no robot sees'))
         show_until('car car car', 'vehicle', decided('present'))
         show_until('car car car', 'colour', decided('other'))
         show_until('person person person', 'colour', decided('red'))
+        assert robots_with_a_person('person person person', 'colour')
         show_until(
             'person person person',
             'light',

@@ -124,7 +124,7 @@ def test_opening_a_decision_shows_its_original_evidence(processes):
         probe.proposed(probe.propose('robot_1', EVIL, EVIL))
         page.fill('.evidence-search', 'ONERROR')
         probe.wait_for(lambda: texts(page, '.evidence-decisions b') == [EVIL])
-        sheet = open_sheet('.evidence-decisions tbody tr', 'No evidence.')
+        sheet = open_sheet('.evidence-decisions tbody tr', 'No beliefs were recorded.')
         assert f'“{EVIL}” was proposed for {EVIL} through robot_1' in sheet
         page.fill('.evidence-search', '')
 

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
+import io
 from typing import Any
 
+import msgspec
+from PIL import Image
 import pytest
 from swarm_testing.browser import (
     PHONE,
@@ -22,16 +25,19 @@ from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses, names
 from swarm_testing.swarm_probe import SwarmProbe
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.fleet.controls.listing import FleetListing, RobotSummary, TaskOutlook
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
+from swarm_consensus.views.evidence import explanation
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import Dashboard, Settings
 from swarm_consensus.views.live.serving import served_in_thread
 from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.timelines import Span, SpanState, Timeline
 from swarm_consensus.views.values import (
     BeliefRow,
     DutyRow,
@@ -51,7 +57,9 @@ LONG = 'waits for a confirmation of breakfast_for_room_12 at the kitchen on the 
 TOTALS = '**/api/history/totals?*'
 NO_ENDS = {'done': 0, 'failed': 0, 'cancelled': 0, 'expired': 0, 'complete': True, 'notes': []}
 # Returns the texts that are clipped, or reach beyond the screen.
-CUT_OFF = """() => [...document.querySelectorAll('#overview *, .page-answers *')].filter((each) => {
+CUT_OFF = """() => [
+  ...document.querySelectorAll(':is(#identity, #overview, .page, #sheet) *'),
+].filter((each) => {
   if (each.closest('.visually-hidden') || !each.getClientRects().length) return false;
   const isClipped = each.clientWidth > 0 && each.scrollWidth > each.clientWidth + 1;
   return isClipped || each.getBoundingClientRect().right > innerWidth;
@@ -184,15 +192,12 @@ def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(proces
         wait_for_tabs(page, 'answers', 'decisions', 'history', 'consensus')
         assert page.is_hidden('#summary') and page.is_hidden('#park')
 
-        # A hidden page is reached by its address, also in a new page, and under More.
+        # A hidden page is reached by its address, also in a new page.
         page.goto(f'{served.url}/#/schedules')
         page.reload()
         page.wait_for_selector('.page-schedules :text("There are no schedules")')
         page.wait_for_selector('#tabs a[aria-current]:text-is("Schedules")')
         page.goto(f'{served.url}/#/')
-        page.click('#tabs button:text-is("More")')
-        page.wait_for_selector('#tabs a:text-is("Missions")')
-        page.click('#tabs button:text-is("Fewer")')
         wait_for_tabs(page, 'answers', 'decisions', 'history', 'consensus')
 
         ok(api.put('tasks/pump', json={'at': {'x': 1.0, 'y': 2.0}}))
@@ -200,6 +205,9 @@ def test_tabs_and_first_screen_follow_the_features_that_a_real_swarm_uses(proces
         page.wait_for_selector('#queue li:has-text("pump at 1.0, 2.0 m") .muted')
         wait_for_tile(page, 'waiting', '1')
         wait_for_tabs(page, 'map', 'tasks', 'decisions', 'history', 'consensus')
+        page.click('#tabs button:text-is("More")')
+        page.wait_for_selector('#tabs a:text-is("Missions")')
+        page.click('#tabs button:text-is("Fewer")')
         api.change('tasks/pump/cancel')
         api.change('schedules/round', definition={'every': '1 h', 'at': '1, 2'})
         wait_for_tabs(page, 'map', 'tasks', 'schedules', 'decisions', 'history', 'consensus')
@@ -351,6 +359,8 @@ def test_header_and_three_banners_take_at_most_a_third_of_a_phone(fleet: Snapsho
             keep_screenshot(page, f'first_screen_banners_{width}')
             bottom = page.locator('#workspace').bounding_box()['y']
             assert bottom <= height / 3
+            for control in page.locator('#stop, #park, #tabs > *').all():
+                assert control.bounding_box()['height'] >= 44
             assert page.evaluate('document.documentElement.scrollWidth') == width
             # Only on a phone that lies on its side does the last banner need scrolling.
             last = ['#unpark'] if height > width else []
@@ -422,3 +432,95 @@ def test_no_screen_hides_a_robot_or_shows_an_old_answer_as_current(source) -> No
         ):
             page.goto(f'{source.url}/#/{route}')
             page.wait_for_selector(f'{selector}:has-text("no quorum")')
+
+
+def timeline(robot: str, *spans: tuple[float, str, str]) -> Timeline:
+    """Return a line of 200 s; each span has the time at which it begins."""
+    made = tuple(Span(round(at * SECOND), SpanState(state), text) for at, state, text in spans)
+    return Timeline(robot, made, 200 * SECOND)
+
+
+def test_card_has_time_lines_and_a_swarm_that_only_decides_fits_a_phone(source) -> None:
+    answer = timeline(
+        '',
+        *((0, 'known', 'cat'), (50, 'withdrawn', ''), (50.1, 'known', 'dog')),
+        *((90, 'outage', 'no quorum'), (120, 'guess', 'cat'), (150, 'known', 'cat')),
+    )
+    lines = [timeline(robot, (0, 'known', 'cat')) for robot in ROBOTS[:-1]]
+    lines.append(timeline('robot_20', (0, 'known', 'cat'), (60, 'outage', 'no report')))
+    door = replace(subject('door_of_the_second_hall_on_the_left'), timelines=(answer, *lines))
+    gate = subject('gate', expired=True, choice='', status='UNDECIDED', reason='robot_2 sees a dog')
+    detector = DetectorRow('robot_1', 'n', 'm', 't', DetectorState.WORKING, '', 5.0, 'cat', None, 1)
+    name = 'the_swarm_of_the_hotel_by_the_lake'
+    source.change(swarm=name, subjects=(door, gate), detectors=(detector,))
+    with console_page(source.url, '', TOKEN) as page:
+        caption = page.inner_text('.timelines figcaption')
+        assert caption == 'Answer in the last 3 min 20 s: 2 changes, 1 withdrawal, 1 outage'
+        assert page.locator('.timelines li > svg').count() == 5
+        assert page.locator('svg[aria-label="robot_20: 1 outage"]').count() == 1
+        assert page.locator('.timelines li .span-withdrawn').bounding_box()['width'] >= 1
+        assert 'robot_2 sees a dog' in page.inner_text('[data-key=gate]')
+        assert page.inner_text('.answer-detectors li > span') == 'cat, 1 s ago'
+        assert_nothing_is_cut_off(page, 'timelines')
+
+        # The link moves to another group of the card.
+        page.focus(f'[data-key={door.subject}] .answer-seen a:text-is("robot_2")')
+        source.change(subjects=(replace(door, beliefs=subject('', 'robot_2').beliefs), gate))
+        page.wait_for_selector('.answer-seen li:has-text("dog") a:text-is("robot_2"):focus')
+        page.keyboard.press('Enter')
+        page.wait_for_selector('.detail-robot h3')
+        assert page.locator('#tabs button, #park:visible, #sheet .work-actions *').count() == 0
+
+        page.set_viewport_size(PHONE)
+        assert page.locator('#stop').bounding_box()['height'] >= 44
+        assert page.locator('#tabs a').first.bounding_box()['height'] >= 44
+        for route, selector in (
+            (f'answers/subject/{door.subject}', '#sheet .timelines li > svg >> nth=20'),
+            ('decisions', '.evidence-answers tbody tr'),
+            ('consensus', '.subject h3'),
+        ):
+            page.goto(f'{source.url}/#/{route}')
+            page.wait_for_selector(selector)
+            keep_screenshot(page, f'first_screen_phone_{route.partition("/")[0]}')
+            assert page.evaluate(CUT_OFF) == []
+
+
+def test_why_fetches_each_image_once_and_only_with_the_token(source) -> None:
+    said = [explanation.Testimony(x, explanation.Stance.AGREES, 'cat', 0.9, '', '') for x in ROBOTS]
+    why = explanation.Explanation(
+        *('door: cat', '', explanation.EvidenceQuality.EXACT, ''),
+        testimonies=tuple(said),
+        origin=explanation.RecordOrigin('door', 'robot_1', 1.8e9),
+    )
+    jpeg = io.BytesIO()
+    Image.new('RGB', (320, 180)).save(jpeg, 'JPEG')
+    asked = []
+
+    def send_image(route: Any) -> None:
+        asked.append(route.request.url.partition('?')[2])
+        if asked[-1].startswith('robot=robot_2&'):
+            route.fulfill(status=404, json={'error': 'robot_2 is not heard'})
+        else:
+            route.fulfill(body=jpeg.getvalue(), headers={'Swarm-Image': '{"lead_s": 0.42}'})
+
+    with console_page(source.url, '') as page:
+        assert page.request.get(f'{source.url}/api/evidence/image').status == 401
+        page.route('**/evidence/decision?*', lambda x: x.fulfill(json=msgspec.to_builtins(why)))
+        page.route('**/evidence/image?*', send_image)
+        page.goto(f'{source.url}/#/answers/decision/1')
+        page.wait_for_selector('#sheet :text("Camera images are private")')
+        assert asked == []
+        page.fill('#token', TOKEN)
+        page.keyboard.press('Enter')
+        page.wait_for_selector('.evidence-image canvas >> nth=4')
+        page.wait_for_selector('.evidence-image:has-text("No image: robot_2 is not heard")')
+        assert '0.4 s before the decision' in page.inner_text('.evidence-image')
+        page.click('#sheet [data-key=robot_20] button')
+        page.wait_for_selector('#sheet [data-key=robot_20] canvas')
+        # The sheet asks for the explanation again, since it is not settled.
+        with page.expect_response('**/evidence/decision?*'):
+            assert len(asked) == 7
+        assert page.locator('.evidence-image canvas').count() == 6
+        assert asked[-1] == (
+            'robot=robot_20&subject=door&label=cat&recorder=robot_1&recorded_s=1800000000'
+        )

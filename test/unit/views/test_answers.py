@@ -9,7 +9,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Level
 from swarm_consensus.views.decision_log import DecisionLog
 from swarm_consensus.views.evidence.explanation import age_text
-from swarm_consensus.views.subjects import SubjectViews
+from swarm_consensus.views.subjects import SUBJECTS_MAX, SubjectViews
 
 HEARD = ('r1', 'r2')
 levels = pytest.mark.parametrize('level', list(Level))
@@ -80,7 +80,7 @@ def test_reads_are_bounded_and_reach_every_subject_with_evidence():
 
 
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
-def test_log_lists_an_expiry_while_it_holds_and_no_return(level):
+def test_log_lists_each_expiry_and_return_once_for_all_robots(level):
     log = DecisionLog()
     first = supported(level)
     for time_ns, decision in enumerate([first, expiry_of(first)]):
@@ -89,7 +89,22 @@ def test_log_lists_an_expiry_while_it_holds_and_no_return(level):
     assert [(line.expired, line.known_by) for line in log.look()] == [(False, HEARD), (True, HEARD)]
     for robot in HEARD:
         log.tell(robot, return_of(first), 9)
-    assert [(line.choice, line.time_ns) for line in log.look()] == [('open', 0)]
+    # The latched messages of one robot may all arrive before those of the next.
+    for robot in HEARD:
+        for time_s, decision in [(60, expiry_of(first)), (70, return_of(first))]:
+            log.tell(robot, decision, time_s * SECOND)
+    lines = log.look()
+    assert [(x.expired, x.returned) for x in lines[1:]] == 2 * [(True, False), (False, True)]
+    assert {line.known_by for line in lines} == {HEARD}
+
+
+def test_listed_answer_is_added_but_replaces_and_evicts_nothing():
+    views = showing(supported(revision=2, choice='closed'))
+    views.tell_listed_answer('r1', supported(revision=3))
+    for number in range(2 * SUBJECTS_MAX):
+        views.tell_listed_answer('r1', supported(subject=f'gate/{number}'))
+    subjects = views.look(HEARD, 0)
+    assert len(subjects) == SUBJECTS_MAX and subjects[0].answer.choice == 'closed'
 
 
 def test_ages_are_rounded_up():

@@ -32,7 +32,7 @@ def rows(*statuses: StageStatus, later_s: float = 0.5) -> tuple[DetectorRow, ...
 def test_a_working_detector_shows_its_rate_and_detections():
     state = DetectorState.WORKING
     row = DetectorRow(
-        'r1', 'inference_node', 'yolo.onnx', '/r1/image', state, '', 12.5, 'cat 0.90', None
+        'r1', 'inference_node', 'yolo.onnx', '/r1/image', state, '', 12.5, 'cat 0.90', None, 1
     )
     assert rows(WORKING) == (row,)
     assert rows(replace(WORKING, values=VALUES | {'rate_hz': 'nan'}))[0].rate_hz is None

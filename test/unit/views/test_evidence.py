@@ -223,7 +223,7 @@ def test_a_decision_and_its_expiry_are_told_apart_in_the_event_log():
         ('a', 'decisions'): [(NOW_S, message(LINE)), (NOW_S + 5, message(expiry))],
     }
     assert explained(logs, LINE, view_of()).title == 'sign: stop'
-    assert explained(logs, expiry, view_of()).title == 'sign: expired'
+    assert explained(logs, expiry, view_of()).title == 'sign: no answer'
 
 
 @pytest.mark.parametrize(('count', 'is_whole'), [(16, True), (17, False)])

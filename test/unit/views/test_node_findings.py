@@ -37,7 +37,7 @@ def test_a_status_with_invalid_findings_is_shown_by_its_message() -> None:
 def test_a_worker_held_by_a_fleet_stop_is_no_finding_unless_it_keeps_moving() -> None:
     reports = RobotReports()
     for stops, level, count in ((['r1:1#1'], WARN, 0), (['r1:1#1'], ERROR, 1), ([], WARN, 1)):
-        reports.add_hold('/r1', stops, 'held')
+        reports.add_hold('/r1', stops, 'held', 0, has_gate=False)
         reports.add_status('/r1/nav_worker: worker', level, 'any text', {'task': ''}, 0)
         assert len(reports.findings('/r1', 0)) == count
 

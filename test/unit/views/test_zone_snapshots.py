@@ -157,7 +157,7 @@ def test_invalid_view_is_only_counted(cameras: Cameras, changes: dict[str, objec
     [
         (WEST + EAST, '', {}, 'no answer', ''),
         (WEST + EAST, 'absent', {}, 'absent', ''),
-        (WEST + EAST, 'absent', {'oldest_age_s': None}, 'absent', ''),
+        (WEST + EAST, 'absent', {'oldest_age_s': None}, 'no answer', 'last known: absent'),
         (WEST + EAST, 'absent', {'expired': True}, 'no answer', ''),
         (WEST + EAST, 'absent', {'oldest_age_s': 11.0}, 'no answer', 'last known: absent'),
         (WEST + EAST, 'absent', {'robot': 'gone'}, 'no answer', 'last known: absent'),

@@ -7,6 +7,7 @@ import { SIMULATED_BELOW_S, byName, clock, counted, duration } from './format.js
 import { prose } from './prose.js';
 import { link, page } from './router.js';
 import { collection, connected, watch } from './store.js';
+import { timelines } from './timeline.js';
 import { time } from './work_list.js';
 
 const PERIOD_MS = 1000;
@@ -25,8 +26,8 @@ function answer(subject, doubt) {
   return make('p', [make('b', subject.choice), ' ', statusChip(subject.status)], 'answer');
 }
 
-function age({ id, sure, evidence, known_s: known }, doubt) {
-  if (!id) return null;
+function age({ id, expired, sure, evidence, known_s: known }, doubt) {
+  if (!id || expired) return null;
   const since = known && `known since ${known < SIMULATED_BELOW_S ? clock(known) : time(known)}`;
   const parts = evidence ? [!doubt && sure, `evidence ${evidence}`] : ['proposed', since];
   return make('p', parts.filter(Boolean).join(' · '), 'answer-age muted');
@@ -54,7 +55,7 @@ function seen(subject, robots, isLive) {
   const line = ([label, tone, names]) => make('li', [
     chip(label, tone),
     make('span', [
-      names.slice(0, NAMES_SHOWN).map(([robot, note]) => [make('span', [link('robot', robot), note && make('span', ` ${note}`, 'muted')]), ' ']),
+      names.slice(0, NAMES_SHOWN).map(([robot, note]) => [make('span', [link('robot', robot), note && make('span', ` ${note}`, 'muted')], '', { 'data-key': robot }), ' ']),
       names.length > NAMES_SHOWN && all(`${names.length - NAMES_SHOWN} more`),
     ], 'answer-robots'),
   ], '', { 'data-key': `${tone} ${label}` });
@@ -76,13 +77,17 @@ function subjectCard(subject, robots, isLive) {
       doubt && subject.id && !subject.expired && [chip(doubt, 'unknown'), subject.status !== 'DECIDED' && statusChip(subject.status)],
       !subject.at_one && chip('robots have different answers', 'bad'),
     ], 'toolbar'),
+    subject.expired && make('p', prose(subject.reason), 'answer-age muted'),
     isLive && subject.unseen && make('p', subject.unseen, 'answer-age muted'),
     seen(subject, robots, isLive),
+    // The right edge of a time line is now, which a page without data cannot show.
+    isLive && timelines(subject.subject, subject.timelines),
   ], 'card answer-card', { 'data-key': subject.subject });
 }
 
-function detectorItem({ robot, node, state, problem, detections, old_s: old }, isLive) {
-  const result = old == null && isLive ? detections : make('span', `${detections}, ${isLive ? `${duration(old)} ago` : 'earlier'}`, 'stale');
+function detectorItem({ robot, node, state, problem, detections, old_s: old, age_s: ageS }, isLive) {
+  const current = [detections, ageS != null && make('span', `, ${duration(ageS)} ago`, 'muted')];
+  const result = old == null && isLive ? current : make('span', `${detections}, ${isLive ? `${duration(old)} ago` : 'earlier'}`, 'stale');
   return make('li', [
     link('robot', robot),
     make('span', [detections && result, problem && [' ', chip(state, state === 'not working' ? 'bad' : 'warn'), ' ', prose(problem)]]),
@@ -110,7 +115,7 @@ page('answers', 'Answers', (element) => {
       found.total ? make('div', found.subjects.map((each) => subjectCard(each, robots, isLive)), 'answer-cards') : make('p', EMPTY, 'empty'),
       leftOut > 0 && button(`Show more (${counted(leftOut, 'subject')} left)`, () => { count += 2 * SUBJECTS_STEP; }),
       detectors.length > 0 && make('section', [
-        make('h3', 'What the detectors see'), make('ul', detectors.map((each) => detectorItem(each, isLive)), 'answer-seen'), moreDetectors,
+        make('h3', 'What the detectors have last reported'), make('ul', detectors.map((each) => detectorItem(each, isLive)), 'answer-seen'), moreDetectors,
       ], 'card answer-detectors'),
     ], 'stack'));
   }

@@ -7,6 +7,7 @@ import { createGraph } from './graph.js';
 import { createPlots } from './plots.js';
 import { link, page } from './router.js';
 import { followChanges } from './socket.js';
+import { NAME } from './work_forms.js';
 
 const ROBOTS_SHOWN = 20;
 const ROWS_SHOWN = 8;
@@ -177,8 +178,8 @@ function subjectsCard() {
 
 function createForms() {
   const known = make('datalist', '', '', { id: 'known-subjects' });
-  const subject = make('input', '', '', { id: 'subject', list: known.id, required: true });
-  const choice = make('input', '', '', { id: 'choice', required: true });
+  const subject = make('input', '', '', { id: 'subject', list: known.id, ...NAME });
+  const choice = make('input', '', '', { id: 'choice', ...NAME });
   const robot = make('select');
   const target = make('select', '', '', { id: 'target' });
   const buttons = [make('button', 'Propose', 'primary', { id: 'propose' }),
@@ -206,7 +207,7 @@ function createForms() {
 
   const element = card('changes', 'Change', hint, make('div', [
     form([field('Subject', subject), known, field('Choice', choice), field('Robot to ask', robot), buttons[0]],
-      () => ({ path: v1('decisions/{subject}', { subject: subject.value, robot: robot.value }), body: { choice: choice.value } }),
+      () => ({ path: v1('decisions/{subject}', { subject: subject.value.trim(), robot: robot.value }), body: { choice: choice.value.trim() } }),
       (done) => `DECIDED: ${done.subject} = ${done.choice}, revision ${done.revision}, ${done.level}`
         + (done.index ? ` at ${done.index}` : '')),
     form([field('New leader', target), buttons[1]], () => ({ path: v1('leader'), body: { target: target.value } }),
@@ -244,7 +245,7 @@ page('consensus', 'Consensus', (element) => {
   const [subjects, graph, plots, forms] = [subjectsCard(), createGraph(), createPlots(), createForms()];
   const column = (...parts) => make('div', parts.map((part) => part.element), 'stack');
   const columns = make('div', [column(members, detectors, links, traffic, log, plots),
-    column(graph, forms, subjects)], 'consensus-columns', { hidden: true });
+    column(graph, forms, subjects)], 'consensus-columns work-cards', { hidden: true });
   element.append(make('div', [state, columns], 'stack'));
 
   function setState(tone, text) {

@@ -34,7 +34,7 @@ export const chip = (text, tone = '') => make('span', text, `chip ${tone}`.trim(
 /** Return a list of [name, content] pairs; pairs without content are left out. */
 export function facts(pairs) {
   const shown = pairs.filter((pair) => pair && present([pair[1]]).length);
-  return make('dl', shown.map(([name, value]) => [make('dt', name), make('dd', value)]), 'facts');
+  return make('dl', shown.map(([name, value]) => [make('dt', name), make('dd', value, '', { 'data-key': name })]), 'facts');
 }
 
 /** Return a table row; a cell is content or a `td`. `key` identifies the row for `update`. */
@@ -45,9 +45,10 @@ export function row(key, cells, className = '') {
 
 /** Return a table that scrolls sideways on a narrow screen, also by keyboard. */
 export function table(label, headings, rows) {
+  const titles = headings.map((text) => make('th', text, '', { scope: 'col' }));
   // A style sheet can show the heading in each cell instead.
-  for (const each of present([rows])) [...each.cells].forEach((cell, at) => { cell.dataset.heading = headings[at]; });
-  const head = make('thead', make('tr', headings.map((text) => make('th', text, '', { scope: 'col' }))));
+  for (const each of present([rows])) [...each.cells].forEach((cell, at) => { cell.dataset.heading = titles[at]?.textContent ?? ''; });
+  const head = make('thead', make('tr', titles));
   return make('div', make('table', [head, make('tbody', rows)]), 'scroll',
     { role: 'group', 'aria-label': label, tabindex: 0 });
 }
@@ -58,6 +59,25 @@ export function table(label, headings, rows) {
  * Of the event handlers only `onclick` is taken over. Keep forms and canvases outside of `parent`.
  */
 export function update(parent, ...content) {
+  const focused = parent.contains(document.activeElement) ? document.activeElement : null;
+  const ancestors = [];
+  for (let each = focused?.parentElement; each; each = each.parentElement) ancestors.push(each);
+  patchChildren(parent, content);
+  // Moving or removing an element takes the focus from it.
+  if (focused && focused !== document.activeElement) successorOf(focused, ancestors)?.focus({ preventScroll: true });
+}
+
+// Returns an element if it is still there, or else the nearest link to its address, or else the region around it.
+// It is never another button, which the next key would press.
+function successorOf(element, ancestors) {
+  if (element.isConnected) return element;
+  const remaining = ancestors.filter((each) => each.isConnected);
+  const region = remaining.find((each) => each.hasAttribute('tabindex'));
+  const links = remaining.slice(0, remaining.indexOf(region) + 1).flatMap((each) => [...each.querySelectorAll('a[href]')]);
+  return links.find((each) => each.href === element.href) ?? region;
+}
+
+function patchChildren(parent, content) {
   const wanted = present(content).map((each) => (each instanceof Node ? each : new Text(each)));
   const kept = new Set(wanted);
   const unused = new Map();
@@ -71,14 +91,11 @@ export function update(parent, ...content) {
     return old ? patch(old, fresh) : fresh;
   });
   for (const old of [...unused.values()].flat()) old.remove();
-  const focused = document.activeElement;
   let next = parent.firstChild;
   for (const child of children) {
     if (child === next) next = next.nextSibling;
     else parent.insertBefore(child, next);
   }
-  // Moving an element takes the focus from it.
-  if (focused !== document.activeElement && focused?.isConnected) focused.focus({ preventScroll: true });
 }
 
 const identity = (node) => `${node.nodeName} ${node.dataset?.key ?? ''}`;
@@ -98,7 +115,7 @@ function patch(old, fresh) {
     else old.setAttribute(name, value);
   }
   old.onclick = fresh.onclick;
-  update(old, [...fresh.childNodes]);
+  patchChildren(old, [...fresh.childNodes]);
   return old;
 }
 

@@ -43,7 +43,7 @@ const sections = [
       link('decision', each.id, each.subject),
       make('b', each.choice),
       make('td', each.sure, 'nowrap'),
-      [statusChip(each.status), each.reason && make('div', each.reason, 'muted evidence-reason')],
+      [each.expired ? chip('withdrawn or expired', 'warn') : statusChip(each.status), each.reason && make('div', each.reason, 'muted evidence-reason')],
       make('td', clock(each.time_s), 'nowrap'),
       each.level,
       make('td', each.robots, 'nowrap'),
@@ -76,7 +76,7 @@ function card(section, { rows, matching, total }, showMore) {
       ], 'muted'),
       cut && button('Show more', showMore),
     ], 'toolbar'),
-  ], `card evidence-${section.name}`, { 'data-key': section.name });
+  ], `card work-cards evidence-${section.name}`, { 'data-key': section.name });
 }
 
 page('decisions', 'Decisions', (element) => {

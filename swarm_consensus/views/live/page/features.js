@@ -9,7 +9,8 @@ const LISTING_MS = 10_000;
 // A station logs each refused request, so the page gives up. The tab then stays under More.
 const FAILURES_MAX = 3;
 
-// Names of pages, 'objects' and 'zones'. A feature stays in use until a reload, so that no tab disappears during an outage.
+// Names of pages, 'objects', 'zones' and 'right_of_way'.
+// A feature stays in use until a reload, so that no tab disappears during an outage.
 const used = new Set(['consensus']);
 let isListing = false;
 
@@ -19,10 +20,13 @@ const hasAny = (counts = {}) => Object.values(counts).some(Boolean);
 /** Return whether the swarm has workers, tasks or missions. */
 export const hasWork = () => used.has('tasks') || used.has('missions');
 
+/** Return whether the swarm has anything of a fleet. One that only decides is offered none of its controls. */
+export const isFleet = () => hasWork() || used.has('right_of_way');
+
 function publish() {
   const isMapFirst = used.has('tasks') || used.has('objects') || used.has('zones') || (used.has('map') && !used.has('decisions'));
   byId('park').hidden = !used.has('tasks');
-  setTabs(isMapFirst ? 'map' : 'answers', used);
+  setTabs(isMapFirst ? 'map' : 'answers', used, isFleet());
 }
 
 // No collection has schedules or searches. Both need work, so other swarms are not asked for them.
@@ -49,6 +53,7 @@ function detect() {
     missions: hasAny(work?.missions) || collection('fleet').get('')?.mission_names?.length,
     shift: tasks && (has('locations') || has('right_of_way') || has('floor')),
     decisions: has('subjects') || has('decisions') || has('objects'),
+    right_of_way: has('right_of_way'),
     objects: has('objects'),
     zones: has('zones'),
     answers: has('zones'),

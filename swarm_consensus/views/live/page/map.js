@@ -11,6 +11,7 @@ import { paintFrame } from './map_painter.js';
 import { buildScene, outdatedZone } from './map_scene.js';
 import { isSame, readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
+import { isFleet } from './features.js';
 import { prose } from './prose.js';
 import { link, open, page, selected } from './router.js';
 import { drawnSearch, followSearches } from './searches.js';
@@ -244,7 +245,7 @@ class MapView {
 
   #offer(place) {
     const { offer, canvas } = this.#parts;
-    this.#offered = this.#onAdd ? place : null;
+    this.#offered = this.#onAdd && (isFleet() || place?.mark) ? place : null;
     offer.hidden = !this.#offered;
     if (offer.hidden) return;
     const hide = () => {

@@ -4,6 +4,7 @@ import { get, poll, watchAccess } from './api.js';
 import { chip, facts, make, row, table, update } from './elements.js';
 import { clock, confidenceText, counted, duration, percent, rate } from './format.js';
 import { prose } from './prose.js';
+import { isFleet } from './features.js';
 import { robotButtons } from './robot_actions.js';
 import { createCamera } from './robot_camera.js';
 import { detail, link } from './router.js';
@@ -147,7 +148,7 @@ detail('robot', (element, name) => {
   function show() {
     const notice = problem && make('p', robot ? `These details are out of date: ${problem}` : problem, 'notice bad');
     const activity = collection('activities').get(name);
-    const buttons = activity && make('div', [confirmButton(activity.task), robotButtons(name)], 'toolbar work-actions');
+    const buttons = activity && make('div', [confirmButton(activity.task), isFleet() && robotButtons(name)], 'toolbar work-actions');
     update(top, notice, summary(activity, robot), buttons, robot && findings(robot));
     update(bottom, robot && [detectors, beliefs, links, warnings, consensus].map((part) => part(robot)));
     camera.element.hidden = !robot;

@@ -1,9 +1,9 @@
 // The camera of a robot. Each request fetches one image, so nothing is subscribed while none is shown.
 
-import { ApiError, access, poll, request, watchAccess } from './api.js';
+import { poll, watchAccess } from './api.js';
 import { button, chip, make, options, update } from './elements.js';
+import { fetchImage, whyNoImages } from './evidence_images.js';
 import { duration } from './format.js';
-import { collection } from './store.js';
 
 const PERIOD_MS = 500;
 // An older image is marked as old.
@@ -14,18 +14,6 @@ const CLOCK_ERROR_S = 2;
 // These are not retried: a refusal is a warning on the robot, and a search for a camera is costly.
 const isFinal = (error) => [401, 403, 404].includes(error.status);
 
-async function fetchImage(robot, camera) {
-  const response = await request(`/api/robot/image?${new URLSearchParams({ robot, camera })}`);
-  const receivedMs = performance.now();
-  try {
-    // The content security policy allows no blob: address for an `img`.
-    const bitmap = await createImageBitmap(await response.blob());
-    return { ...JSON.parse(response.headers.get('Swarm-Image')), bitmap, receivedMs };
-  } catch (error) {
-    throw new ApiError(`the image did not arrive whole: ${error.message}`, 0);
-  }
-}
-
 function caption(image) {
   const shownS = (performance.now() - image.receivedMs) / 1e3;
   const stamped = image.age_s != null && image.age_s > -CLOCK_ERROR_S;
@@ -33,12 +21,6 @@ function caption(image) {
   const age = stamped ? `Taken ${duration(ageS)} ago, by its stamp`
     : `Received ${duration(ageS)} ago; when it was taken is unknown`;
   return [ageS > FRESH_S && [chip('old', 'warn'), ' '], `${age}. ${image.boxes ? 'With boxes' : 'Without boxes'}.`];
-}
-
-/** Return why no image may be fetched, or ''. */
-function hindrance() {
-  if (collection('swarm').get('')?.in_process) return 'The in-process simulation serves no images.';
-  return access.token ? '' : 'Camera images are private: enter the token at the top of the page to see them.';
 }
 
 /** Return the section's `element`, and `close`, which ends all requests. */
@@ -56,7 +38,7 @@ export function createCamera(robot) {
   let stop = () => {};
 
   function show() {
-    const why = hindrance();
+    const why = whyNoImages();
     figure.hidden = !image;
     update(text, image && caption(image));
     if (why) update(message, make('p', why, 'muted'));
@@ -81,8 +63,8 @@ export function createCamera(robot) {
   function start() {
     stop();
     [image, problem] = [null, null];
-    if (!hindrance()) {
-      stop = poll(() => fetchImage(robot, choice.value), PERIOD_MS, draw, (error) => {
+    if (!whyNoImages()) {
+      stop = poll(() => fetchImage('/api/robot/image', { robot, camera: choice.value }), PERIOD_MS, draw, (error) => {
         problem = error;
         if (isFinal(error)) stop();
         show();

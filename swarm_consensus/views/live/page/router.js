@@ -10,6 +10,7 @@ const details = new Map();
 const badges = new Map();
 let home = TABS[0];
 let used = new Set();
+let offersUnused = false;
 let showsUnused = false;
 let current = { name: '', kind: '', id: '' };
 let unmountPage;
@@ -50,11 +51,12 @@ export function badge(name, count, tone) {
   drawTabs();
 }
 
-/** Set the page of the first screen, and the names of the pages whose features are in use. */
-export function setTabs(first, names) {
+/** Set the page of the first screen, and the names of the pages whose features are in use. Only a fleet is offered the others. */
+export function setTabs(first, names, isFleet) {
   const hasMoved = first !== home;
   home = first;
   used = names;
+  offersUnused = isFleet;
   if (hasMoved && current.name) route();
   else drawTabs();
 }
@@ -72,7 +74,7 @@ function drawTabs() {
     drawTabs();
   };
   update(byId('tabs'), names.filter((name) => showsUnused || isShown(name)).map(tab),
-    !names.every(isShown) && button(showsUnused ? 'Fewer' : 'More', toggle, 'quiet', { 'aria-expanded': `${showsUnused}` }));
+    offersUnused && !names.every(isShown) && button(showsUnused ? 'Fewer' : 'More', toggle, 'quiet', { 'aria-expanded': `${showsUnused}` }));
 }
 
 function parse(hash) {
