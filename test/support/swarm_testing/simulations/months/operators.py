@@ -59,6 +59,7 @@ from swarm_testing.charging_hall import CHARGERS
 from swarm_testing.key_changes import key_change
 from swarm_testing.keyed_swarm import OPERATOR, stranger_keys
 from swarm_testing.simulations.months.assistant import ask_for_approval
+from swarm_testing.simulations.months.body import SPEED_MPS
 from swarm_testing.simulations.months.limits import SWARM, WORK_PLACE
 from swarm_testing.simulations.months.programs import ProgramLoop
 from swarm_testing.simulations.months.robot import BROKEN
@@ -121,8 +122,18 @@ class OperatorWork:
         body.drive_to(GOALS[self._day % len(GOALS)])
         yield f'{body.point.name} drives', lambda: body.point.held.points
         x = 9.0 + self._day % 20 / 10
-        self._swarm.world.put(body.point.name, ObstacleReport('', (x, 6.0, x + 0.3, 6.3)))
-        yield 'an obstacle', lambda: obstacles_in(self._user.state.of(RouteTable).view)
+        report = ObstacleReport('', (x, 6.0, x + 0.3, 6.3))
+
+        def is_closed() -> bool:
+            if obstacles_in(self._user.state.of(RouteTable).view):
+                return True
+            # A blocked robot repeats its report, which does not count just after a stop.
+            self._swarm.world.put(body.point.name, report)
+            return False
+
+        body.point.speed = 0.0
+        yield 'an obstacle', is_closed
+        body.point.speed = SPEED_MPS
         yield f'{body.point.name} arrives', body.has_arrived
 
     def close_area(self) -> Waits:
