@@ -53,6 +53,7 @@ from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
 )
 from swarm_consensus.features.fleet.tasks.protocol.itinerary_table import ItineraryTable
 from swarm_consensus.features.fleet.tasks.protocol.operations import (
+    DEFAULT_CANCEL_REASON,
     REASON_CHARACTERS_MAX,
     TTL_MS_MAX,
     AddTask,
@@ -401,7 +402,7 @@ class TaskBook:
         record = self._live.get(operation.task)
         if record is None:
             return self._missing(operation.task)
-        reason = operation.reason or 'cancelled'
+        reason = operation.reason or DEFAULT_CANCEL_REASON
         if self.carried(record.name):
             self._table.put(replace(self.itineraries[record.name], cancelled=True))
         self._stop(record, TaskStatus.CANCELLED, reason)

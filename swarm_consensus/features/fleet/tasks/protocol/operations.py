@@ -22,6 +22,8 @@ from swarm_consensus.features.fleet.tasks.protocol.allocation.values import (
 
 # These limits are part of the state machine, so they are identical on every robot.
 REASON_CHARACTERS_MAX = 512
+# The reason of a task whose cancellation has given none.
+DEFAULT_CANCEL_REASON = 'cancelled'
 ATTEMPTS_MAX = 1_000
 TTL_MS_MAX = 3_600_000
 MOVES_MAX = 1_000

@@ -12,6 +12,7 @@ from swarm_consensus.features.fleet.site.settings import SiteSettings
 from swarm_consensus.features.fleet.tasks.messages import (
     TaskChange,
     TaskChangeRequest,
+    TaskRequest,
     TasksRequest,
     TasksResponse,
 )
@@ -28,6 +29,7 @@ from swarm_consensus.features.fleet.tasks.protocol.itinerary import (
     TaskPlace,
 )
 from swarm_consensus.features.fleet.tasks.protocol.operations import (
+    DEFAULT_CANCEL_REASON,
     REASON_CHARACTERS_MAX,
     AddTaskAtObject,
     AddTaskWithData,
@@ -69,7 +71,7 @@ def propose_change(
     # A retry gets the result of its first attempt.
     if isinstance(operation, ConfirmStep) and not core.state.is_duplicate(request.request_id):
         reason = reason or confirmation_refusal(core, operation.task)
-    if isinstance(operation, ResolveTransport):
+    if isinstance(request, TaskRequest) and isinstance(operation, ResolveTransport):
         request = replace(request, operation=_with_cancellation(core, operation))
     core.proposals.request(kind, request, now_ns, outputs, reason)
 
@@ -79,9 +81,9 @@ def _with_cancellation(core: Core, resolve: ResolveTransport) -> ResolveTranspor
     book = with_tasks(core.state).tasks
     record = book.live.get(resolve.task)
     trip = book.itineraries.get(resolve.task)
-    if record is None or trip is None or not trip.cancelled or record.reason == 'cancelled':
+    if record is None or trip is None or not trip.cancelled:
         return resolve
-    if resolve.resolution is LoadResolution.ON_ROBOT:
+    if resolve.resolution is LoadResolution.ON_ROBOT or record.reason == DEFAULT_CANCEL_REASON:
         return resolve
     cancelled = f'; it was cancelled: {record.reason}'
     room = max(REASON_CHARACTERS_MAX - len(cancelled), REASON_CHARACTERS_MAX // 2)

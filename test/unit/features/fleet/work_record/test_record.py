@@ -108,6 +108,8 @@ def test_orders_controls_missions_and_stops_are_listed_once_after_a_restart(site
     ):
         site.swarm.request('r1', kind, *fields)
         site.swarm.run(1)
+    # The cancelled mission ends, since no robot has its code.
+    site.swarm.run(6)
     before = site.record.history()
     sizes = [each.end for each in site.record.streams.values()]
     site.restart('r1', 'r2', 'r3', off_s=60)
