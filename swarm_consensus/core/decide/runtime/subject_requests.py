@@ -284,7 +284,7 @@ class SubjectRequests(Feature):
 
     def _refusal_reason(self, request: ProposeRequest) -> str:
         policy = self._coordinator.policy(request.subject)
-        if not request.subject:
+        if not request.subject.strip():
             return 'the subject is empty'
         for what in ('subject', 'choice', 'request_id'):
             if (length := len(getattr(request, what))) > TEXT_CHARACTERS_MAX:
@@ -395,7 +395,7 @@ class SubjectRequests(Feature):
         reason = self._member_refusal_reason(request.subject) or self._queue_refusal_reason(
             request.timeout_ns
         )
-        if not request.subject:
+        if not request.subject.strip():
             reason = 'the subject is empty'
         if reason:
             answer = no_answer(request.subject, level, Status.REFUSED, reason)

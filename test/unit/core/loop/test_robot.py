@@ -155,6 +155,7 @@ def test_duplicate_request_gets_first_outcome(robot: str, choice: str) -> None:
     ('subject', 'choice', 'value', 'reason'),
     [
         ('', 'x', b'', 'subject is empty'),
+        (' \t', 'x', b'', 'subject is empty'),
         ('animal', 'cow', b'', "'cow' is not a label of subject 'animal' (cat, dog, fox)"),
         ('target', 'x', b'v' * 40_000, 'value_bytes_max'),
         ('target', 'x' * 300, b'', 'at most 256 are allowed'),
