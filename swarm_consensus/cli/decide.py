@@ -49,7 +49,7 @@ def run(arguments: argparse.Namespace) -> int:
                 decision = replace(decision, oldest_age_s=age_s)
             code = print_decision(decision, arguments.json, why, follows=arguments.follow)
             if why and arguments.images:
-                from swarm_consensus.views.evidence.saved_images import save_images
+                from swarm_consensus.views.live.saved_images import save_images
 
                 await save_images(client, why, decision, _namespaces(arguments), arguments.images)
             return code

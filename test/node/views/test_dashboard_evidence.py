@@ -81,7 +81,9 @@ def test_opening_a_decision_shows_its_original_evidence(processes):
 
         def answers(beliefs: dict[str, tuple[str, float]]) -> list[str]:
             sense(beliefs)
-            return texts(page, '.evidence-answers b')
+            # The evidence of a final decision ages, and it is then only the last known one.
+            shown = texts(page, '.evidence-answers td[data-heading=Answer]')
+            return [each.removeprefix('Last known: ') for each in shown]
 
         def open_sheet(row: str, quality: str) -> str:
             page.keyboard.press('Escape')

@@ -233,7 +233,7 @@ def test_views_behind_a_station_show_the_present_age_and_the_expiry(site, laptop
                 assert answer['oldest_age_s'] > 0.0 and not answer['expired']
         wait_until(lambda: all_rows_match(r'expired\s+undecided\s+\d+ s old'))
         page.press('.evidence-answers tr[data-key=committed] a', 'Enter')
-        page.wait_for_selector('.evidence-sentence:has-text("has expired on")')
+        page.wait_for_selector('.evidence-sentence:has-text("went out of force on")')
         keep_screenshot(page, 'answers_expired')
         page.goto(f'{served.url}/#/')
         for level in LEVELS:

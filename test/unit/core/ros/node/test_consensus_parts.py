@@ -48,7 +48,7 @@ def test_every_runtime_output_has_one_handler():
             assert manifest.load(manifest.part.factory)
             # These features have no lazily loaded part.
             eager = 'objects', 'stations', 'access', 'metrics', 'findings', 'site', 'routes'
-            eager += 'schedules', 'controls', 'dispatch', 'tuning', 'work_record'
+            eager += 'schedules', 'controls', 'dispatch', 'tuning', 'work_record', 'thumbnails'
             if manifest.name not in eager:
                 assert manifest.load('node.services')
     # This part is imported only on robots with the object map.
