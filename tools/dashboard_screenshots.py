@@ -4,6 +4,7 @@ Take the manual's screenshots of the dashboard while a demo runs.
     swarm sim --gazebo --seed 3 --dashboard
     python tools/dashboard_screenshots.py URL  # in a second terminal; the demo prints the URL
 
+For dashboard-evidence.png, run the README's example with `swarm dashboard` instead.
 Runs differ, so the script saves a series of screenshots until the demo ends. Copy the best ones
 to docs/. It needs Chromium (`apt install chromium`, or CHROMIUM=program).
 """
@@ -29,7 +30,7 @@ def open_dashboard(browser: Browser, url: str, size: ViewportSize) -> Page:
     """Open the first screen, and wait until it lists a decision."""
     page = browser.new_page(viewport=size)
     page.goto(url)
-    page.get_by_text('why?').first.wait_for(timeout=FIRST_DECISION_TIMEOUT_MS)
+    page.get_by_text('why?').filter(visible=True).first.wait_for(timeout=FIRST_DECISION_TIMEOUT_MS)
     return page
 
 
@@ -46,7 +47,7 @@ def take_screenshots(desktop: Page, phone: Page, folder: Path) -> None:
     desktop.wait_for_timeout(PAINT_MS)
     desktop.screenshot(path=folder / 'dashboard.png')
     phone.screenshot(path=folder / 'dashboard-phone.png')
-    desktop.get_by_text('why?').first.click()
+    desktop.get_by_text('why?').filter(visible=True).first.click()
     desktop.wait_for_timeout(PAINT_MS)
     desktop.screenshot(path=folder / 'dashboard-evidence.png')
     desktop.go_back()

@@ -8,6 +8,7 @@ import json
 import os
 from pathlib import Path
 import sys
+import time
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
@@ -153,7 +154,8 @@ def test_camera_image_through_a_station_needs_the_look_permission(tmp_path):
         text = (
             'swarm: one\nrobots: [r1]\n'
             f'network: {{link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
-            f'inference: [{{task: detection, model: {detector(tmp_path, "ball")}}}]\n'
+            f'inference: [{{model: {detector(tmp_path, "ball")}, blind_camera: ignore}}]\n'
+            'subjects: {ball: {detect: ball}}\n'
         )
         RobotProcesses.from_text(
             group, tmp_path, text + write_keys_section(tmp_path, 'one', ['r1'])
@@ -178,6 +180,10 @@ def test_camera_image_through_a_station_needs_the_look_permission(tmp_path):
                     return asking.result()
 
                 found: tuple[Any, bytes] = probe.wait_for(ask)
+            # The image behind a belief needs the same right.
+            vote = f'robot=r1&recorder=r1&subject=ball&label=present&recorded_s={time.time()}'
+            start = b'\xff\xd8' if wanted == 200 else b'lacks the right `look`'
+            probe.wait_for(lambda: start in get(served, f'/api/evidence/image?{vote}')[2])
             assert served.process.interrupt() == 0
             return found
 

@@ -12,6 +12,10 @@ from swarm_testing.polling import wait_until
 def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
     swarm, probe, processes, tmp_path
 ):
+    # The topic `decision` keeps 100 messages, and so no longer has this one.
+    probe.proposed(probe.propose('robot_1', 'steady', 'yes'))
+    for number in range(110):
+        probe.proposed(probe.propose('robot_1', 'busy', str(number)))
     served = Served(processes, tmp_path / 'token', patient=True)
     assert stat.S_IMODE((tmp_path / 'token').stat().st_mode) == 0o600
 
@@ -20,6 +24,7 @@ def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
 
     # The dashboard calls the leader only if it receives from it directly.
     wait_until(lambda: [row['heard'] for row in shown('robots')] == [True] * len(swarm.names))
+    wait_until(lambda: 'steady' in [each['subject'] for each in shown('subjects')])
     (before,) = wait_until(
         lambda: [
             x['leader'] for x in shown('summary') if x['leader'] and x['parts'] == [swarm.names]
@@ -49,4 +54,7 @@ def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
         assert not api.post('fleet/stop/release', json={'stops': stopped['stops']}).is_success
         api.change('fleet/stop/release', stops=stopped['stops'], all=True)
     assert probe.proposed(probe.propose('robot_1', 'shift', 'day')).revision == 2
+    # The dashboard has only listed the answers, and does not follow their repeats.
+    topics = [f'/{robot}/answers' for robot in swarm.names]
+    probe.wait_for(lambda: not any(map(probe.node.count_subscribers, topics)))
     assert served.process.interrupt() == 0

@@ -201,6 +201,8 @@ def test_map_page_shows_floor_plan_robots_and_objects_at_their_positions(
         page.wait_for_url('**/map/object/object_0')
         shows('.map-offer', 'Add a task at this object')
         page.goto(f'{served.url}/#/map')
+        # On a phone, the offer would cover the robot.
+        canvas.press('Escape')
 
         page.set_viewport_size(PHONE)
         probe.wait_for(lambda: is_dark((8.2, 0.8), (7.8, 0.8)) == [True, False])
