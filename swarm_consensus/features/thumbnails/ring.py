@@ -16,7 +16,7 @@ COUNT_MAX = 256
 # Any node may publish on the topic, and one message must not empty the ring.
 IMAGE_BYTES_MAX = 64 << 10
 # Evidence and requests are this late at most, so a belief may have begun or ended that far off.
-SLACK_S = 1.0
+SLACK_S = 2.0
 
 
 @dataclass(slots=True, eq=False)
