@@ -295,6 +295,13 @@ class TaskLine:
     priority: int = 0
 
     @property
+    def place_names(self) -> list[str]:
+        """The place and, for a transport, the destination; each by its name or coordinates."""
+        places = [(self.location, self.place_m[:2])]
+        places += [(self.destination, self.to_m)] if self.to_m else []
+        return [name or f'{x:.1f}, {y:.1f} m' for name, (x, y) in places]
+
+    @property
     def goal_m(self) -> tuple[float, float, float]:
         """Where a robot must go next: the destination once the load is picked up."""
         return (*self.to_m, 0.0) if self.carrier and self.to_m else self.place_m

@@ -62,14 +62,7 @@ class OverviewPanel(Panel):
 
 
 def _order(line: TaskLine, position: int) -> Mapping[str, object]:
-    places = [line.location or _point(line.place_m)]
-    if line.to_m:
-        places.append(line.destination or _point(line.to_m))
-    return {'position': position, 'places': places, 'why': line.why or line.reason}
-
-
-def _point(place_m: tuple[float, ...]) -> str:
-    return f'{place_m[0]:.1f}, {place_m[1]:.1f} m'
+    return {'position': position, 'places': line.place_names, 'why': line.why or line.reason}
 
 
 def _robot(row: RobotRow) -> Mapping[str, object]:

@@ -222,13 +222,7 @@ def _timed(line: TaskLine, row: HistoryRow | None) -> TaskLine:
 
 
 def _task_words(line: TaskLine) -> tuple[str, ...]:
-    places = [line.location or _point_text(line.place_m)]
-    places += [line.destination or _point_text(line.to_m)] if line.to_m else []
-    return line.task, line.why, line.reason, ' → '.join(places), *line.robots
-
-
-def _point_text(point: Sequence[float]) -> str:
-    return f'{point[0]:.1f}, {point[1]:.1f} m'
+    return line.task, line.why, line.reason, ' → '.join(line.place_names), *line.robots
 
 
 def _mission_words(line: MissionLine) -> tuple[str, ...]:
