@@ -174,7 +174,7 @@ class SubjectAnswers:
         return max(sorted(self._answers), key=rank, default='')
 
     def shown(self, heard: Collection[str], now_ns: int) -> RobotDecision | None:
-        """Return the answer that stands for the swarm."""
+        """Return the answer that the views show: that of the robot chosen by `foremost`."""
         robot = self.foremost(heard)
         return _row(robot, self._answers[robot], now_ns) if robot else None
 

@@ -55,7 +55,7 @@ class _Told:
     measurements: dict[str, LastMeasurement] = field(default_factory=dict)
     answers: SubjectAnswers = field(default_factory=SubjectAnswers)
     cameras: ZoneCameras | None = None
-    # By robot; '' has the answer.
+    # The time lines by robot name; the key '' is that of the swarm's answer.
     lines: dict[str, SpanRecorder] = field(default_factory=dict)
 
 

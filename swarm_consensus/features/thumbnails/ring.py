@@ -15,7 +15,7 @@ BYTES_MAX = 2 << 20
 COUNT_MAX = 256
 # Any node may publish on the topic, and one message must not empty the ring.
 IMAGE_BYTES_MAX = 64 << 10
-# Evidence and requests are this late at most, so a belief may have begun or ended that far off.
+# Tolerance between a requested time and an image's interval, for delays and clock errors.
 SLACK_S = 2.0
 
 

@@ -40,7 +40,7 @@ class DetectionOutput:
 
     :param beliefs: the publisher for the subjects in `detect`, if there are any.
     :param zones: likewise for those with a `zone`.
-    :param thumbnails: the one of `beliefs`.
+    :param thumbnails: the publisher of thumbnails; `beliefs` owns and destroys it.
     """
 
     unit = 'pictures'

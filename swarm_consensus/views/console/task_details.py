@@ -62,7 +62,7 @@ class TaskDetails:
         return replace(line, to_m=(to.x, to.y), destination=to.location)
 
     def dates(self, line: TaskLine) -> dict[str, float]:
-        """Return those of `opens_at`, `closes_at` and `deadline_at` that a live task has."""
+        """Return the time limits that are set on an unfinished task, as Unix times by name."""
         found = self._of(line)
         return {} if found is None or line.ended else found.dates
 

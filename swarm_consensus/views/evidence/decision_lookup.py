@@ -84,7 +84,7 @@ async def find_evidence(
     others = [each for each in (key.robot, *line.voters, *heard) if each in heard]
     robots = [line.proposer] if line.level == 'fused' else [line.proposer, *others]
     if line.returned:
-        # Each robot sees a return by itself.
+        # Only the robots on which the decision had expired have recorded its return.
         robots = [each for each in line.known_by if each in heard] or [key.robot]
     problems: dict[str, str] = {}
     for robot in list(dict.fromkeys(filter(None, robots)))[:ROBOTS_ASKED_MAX]:

@@ -22,7 +22,7 @@ async def test_image_is_served_only_for_its_label(robot_2):
         probe.wait_for(is_kept)
 
     def read(label):
-        # A later time leaves room for slow responses; the newest image stands until the next one.
+        # The newest image matches any later time, so slow responses cannot fail this query.
         query = ImageQuery('robot_1', 'gate', label, 'robot_2', time.time() + 60)
         return thumbnails_of(robot_2).read(query)
 

@@ -215,7 +215,7 @@ class SubjectRequests(Feature):
             self._evidence.send_support_reports(subjects, now_ns)
         changes = coordinator.support.take_changes(now_ns)
         for answer in changes:
-            # A new decision that has waited for its support has a latency; a return has none.
+            # An expired decision that is in force again has latency 0, unlike a new one.
             if answer.status.answered and not answer.latency_s:
                 coordinator.report_return(answer, now_ns)
         self._publish(changes, outputs)

@@ -126,7 +126,7 @@ class ScheduleFeature(Feature):
             core.proposals.request(CHANGE, request, now_ns, outputs)
 
     def _spec_warning(self, spec: table.ScheduleSpec) -> str:
-        """Return why the work of a schedule may never be done. Other robots may know better."""
+        """Return why a schedule's work may never be done, judged by this robot's map and code."""
         if spec.task is not None:
             texts = (off_map_text(self._core, place) for place in spec.task.places)
             return '; '.join(filter(None, texts))

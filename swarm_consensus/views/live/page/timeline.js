@@ -33,7 +33,7 @@ function box([, state, text], left, width, labels, ...children) {
   return drawn('rect', { x: `${left}%`, y: `${top}%`, width: `${width}%`, height: `${height}%`, class: colour }, ...children);
 }
 
-// Returns such as '2 changes, 1 withdrawal'.
+// Returns a text such as '2 changes, 1 withdrawal'.
 function summary(spans) {
   const values = spans.filter(hasValue).map(([, , text]) => text);
   const entries = (wanted) => spans.filter(([, state], at) => state === wanted && at > 0 && spans[at - 1][1] !== wanted).length;

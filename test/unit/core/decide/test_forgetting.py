@@ -48,7 +48,7 @@ def test_evidence_that_arrives_while_an_instance_is_being_forgotten_is_decided()
     swarm.see('sign/1')
     swarm.run(0.5)
     raft = swarm.world.runtime(swarm.first_leader)._core.raft
-    # The notice is the next entry, and the one after it forgets.
+    # The leader appends two entries: a notice, and then the command to forget the instance.
     forgetting_index = raft.last_index + 2
     while raft.last_index < forgetting_index:
         swarm.run(0.0005)

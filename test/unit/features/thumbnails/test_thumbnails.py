@@ -47,7 +47,7 @@ def test_first_image_after_a_long_pause_is_chosen():
     assert images == [True, False, False, True]
 
 
-def test_image_is_that_of_the_time_and_never_that_of_another_visit():
+def test_find_returns_the_image_whose_interval_contains_the_time():
     images = ThumbnailRing()
     for at_s, label in enumerate(['absent', 'present', 'absent', 'present']):
         images.add('door', label, b'%d' % at_s, 10.0 * at_s)
@@ -59,7 +59,7 @@ def test_image_is_that_of_the_time_and_never_that_of_another_visit():
     assert images.find('gate', 'present', 15.0) is None
 
 
-def test_camera_that_saw_the_label_gives_the_image():
+def test_find_selects_the_camera_with_the_requested_label():
     images = ThumbnailRing()
     images.add('door@front', 'present', b'front', 1.0)
     images.add('door@rear', 'absent', b'rear', 2.0)

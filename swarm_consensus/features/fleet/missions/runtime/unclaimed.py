@@ -13,7 +13,7 @@ from swarm_consensus.features.fleet.missions.protocol.operations import AppendCo
 from swarm_consensus.features.fleet.missions.protocol.rows import MissionRow
 from swarm_consensus.features.fleet.missions.runtime.requests import MISSIONS
 
-# A robot that has the code gets this long to claim the mission, and to end it by its code.
+# Grace period in which a robot with the mission's code can claim it and run the cancellation.
 CLAIM_NS = 5 * SECOND
 
 

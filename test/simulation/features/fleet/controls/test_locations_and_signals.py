@@ -46,7 +46,7 @@ def test_users_of_a_location_are_named_and_a_schedule_follows_its_move():
     assert not locate(depot, 'west_1', (4.0, 3.0), is_new=True)
 
 
-def test_new_work_needs_a_visible_name_and_a_schedule_off_the_map_warns():
+def test_blank_names_are_refused_and_a_schedule_outside_the_map_warns():
     depot = Depot(1)
     for name in (' ', '\N{ZERO WIDTH SPACE}', 'job ', '\tjob'):
         assert not depot.add(name, 'west_1') and not depot.add(name, 'west_1', robot='robot_1')
