@@ -29,7 +29,7 @@ from tf2_msgs.msg import TFMessage
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.health.finding import findings_from_text
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
-from swarm_consensus.msg import Decision, Measurement
+from swarm_consensus.msg import Belief, Decision, Measurement
 
 ROBOTS = names(3)
 FILE = """
@@ -160,6 +160,10 @@ def status_when(site, text):
     return site.probe.wait_for(found)
 
 
+def is_ramp(belief):
+    return belief.subject == 'floor' and np.argmax(belief.log_likelihood) == 1
+
+
 @produces('window-unusable')
 def test_robots_classify_windows_of_an_imu_but_not_at_a_wrong_rate(site):
     topics = [f'/{robot}/imu' for robot in ROBOTS]
@@ -168,7 +172,11 @@ def test_robots_classify_windows_of_an_imu_but_not_at_a_wrong_rate(site):
     with driver(site.probe, topics, sample):
         decided('floor', 'level')
         sample.linear_acceleration.x = 2.0
-        answer_when('floor', lambda x: x['choice'] == 'ramp' and x['voters'] == ROBOTS)
+        decided('floor', 'ramp')
+        # A quorum decides, so `voters` may lack a slower robot. Its own belief shows its result.
+        for robot in ROBOTS:
+            beliefs = site.probe.collect(Belief, f'/{robot}/belief', 100)
+            site.probe.wait_for(lambda seen=beliefs: any(map(is_ramp, seen)))
     with driver(site.probe, topics, sample, period_s=0.1):
         status = status_when(site, 'they have 10 Hz, but the model takes 20 in 1 s')
         findings_from_text(next(pair.value for pair in status.values if pair.key == 'findings'))
