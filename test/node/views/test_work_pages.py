@@ -11,13 +11,17 @@ import msgspec
 from msgspec.inspect import BoolType, StrType, UnionType, VarTupleType, type_info
 import pytest
 from swarm_testing.browser import PHONE, console_page, keep_screenshot
+from swarm_testing.depot import Depot
+from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.polling import wait_until
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.features.fleet.controls.listing import FleetListing, TaskOutlook
 from swarm_consensus.features.fleet.dispatch.client import WorkReading
 from swarm_consensus.features.fleet.dispatch.documents import PlaceDocument, TaskDocument, TaskPage
 from swarm_consensus.features.fleet.site.locations import Location
+from swarm_consensus.missions import Registry
 from swarm_consensus.views.console.panel import PanelContext
 from swarm_consensus.views.console.work_record import ServedWorkRecord
 from swarm_consensus.views.fleet import FleetView
@@ -146,12 +150,16 @@ class RecordedWork:
     async def orders(self, changes):
         return [ROW if name == ROW.name else None for name, _ in changes]
 
+    async def history(self, *period):
+        return work_history(ROW, msgspec.structs.replace(ROW, status='OUT_OF_SERVICE'))
+
 
 @pytest.fixture
 def source(monkeypatch):
     recorded = RecordedWork()
     monkeypatch.setattr(PanelContext, 'ask', recorded.ask)
     monkeypatch.setattr(ServedWorkRecord, 'orders', recorded.orders)
+    monkeypatch.setattr(ServedWorkRecord, 'history', recorded.history)
     floor = FleetMapOptions(floor_of_walls([(0.0, 0.0, 0.2, 8.0), (9.8, 0.0, 10.0, 8.0)]))
     dashboard = Dashboard(recorded, Access(TOKEN), Settings(period_s=0.1, map_options=floor))
     with served_in_thread(dashboard.app(), '127.0.0.1', 0) as url:
@@ -160,15 +168,15 @@ def source(monkeypatch):
 
 
 def record_listings(page, record):
-    for path, listing in {**LISTINGS, 'history/work?*': record}.items():
+    listings = LISTINGS | {'history/work?*': json.loads(msgspec.json.encode(record))}
+    for path, listing in listings.items():
         page.route(f'**/api/{path}', lambda route, *, x=listing: route.fulfill(json=x))
 
 
 def work_history(*rows):
-    whole = WorkHistory(
+    return WorkHistory(
         items=list(rows), totals=OrderTotals(), gaps=[], kept_since=None, read_from=[]
     )
-    return json.loads(msgspec.json.encode(whole))
 
 
 def see_work_from_before_a_restart(page, source):
@@ -257,6 +265,15 @@ def keep_the_focus(page, source):
     assert page.evaluate('document.activeElement.textContent') == 'tray'
 
 
+def search_the_record(page):
+    page.unroute('**/api/history/work?*')
+    page.evaluate("location.hash = '#/history'")
+    page.wait_for_selector('#record-rows:not([aria-busy]) tbody tr >> nth=1')
+    page.fill('#record-search', 'out of service')
+    page.wait_for_selector('#record-rows tbody tr >> nth=1', state='detached')
+    assert 'out of service' in page.inner_text('#record-rows tbody')
+
+
 def fit_on_a_phone(page):
     for name in ('tasks', 'missions', 'schedules', 'searches', 'shift', 'history'):
         page.evaluate(f"location.hash = '#/{name}'")
@@ -290,3 +307,51 @@ def test_pages_of_work(source):
         page.set_viewport_size(PHONE)
         keep_the_focus(page, source)
         fit_on_a_phone(page)
+        search_the_record(page)
+
+
+def show_the_work_of(source, **fields):
+    source.view = replace(source.view, work=replace(source.view.work, **fields))
+
+
+def cancel_a_mission_without_code(page, source):
+    swarm = VirtualSwarm(missions=lambda robot: Registry())
+    missions = MissionDriver(swarm)
+    swarm.elect()
+    missions.begin('r1', 'round', 'inspekt')
+
+    def show():
+        swarm.run(2)
+        row = missions.row('round')
+        line = MissionLine('round', row.name, missions.status_of('round').name, '', (), '')
+        show_the_work_of(source, missions=(line,), mission_counts={line.status: 1})
+
+    show()
+    page.evaluate("location.hash = '#/missions'")
+    page.wait_for_selector('tr[data-key=round] .chip:text-is("Running")')
+    missions.cancel('r2', 'round')
+    missions.finish('round', 10)
+    show()
+    page.wait_for_selector('tr[data-key=round] .chip:text-is("Cancelled")')
+
+
+def confirm_only_while_the_robot_is_there(page, source):
+    depot = Depot(1)
+    depot.add('tray', 'west_1', 'west_3', confirm_pickup=True)
+
+    def show_when(is_offered):
+        assert depot.run(90, lambda: any(x.confirm for x in depot.listing().tasks) == is_offered)
+        show_the_work_of(source, fleet=FleetView(depot.listing()))
+
+    page.evaluate("location.hash = '#/tasks'")
+    show_when(True)
+    page.wait_for_selector('tr[data-key=tray] >> text=Confirm the pickup')
+    depot.park_all()
+    show_when(False)
+    page.wait_for_selector('text=Confirm the pickup', state='detached')
+
+
+def test_pages_offer_only_what_real_runtimes_can_do(source):
+    with console_page(source.url, 'tasks', TOKEN) as page:
+        cancel_a_mission_without_code(page, source)
+        confirm_only_while_the_robot_is_there(page, source)

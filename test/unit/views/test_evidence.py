@@ -10,11 +10,11 @@ from typing import Any
 from hypothesis import given, settings, strategies
 import pytest
 from swarm_testing.expiries import supported
+from swarm_testing.recorded_logs import Logs, reader_of
 from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decide.values.types import Level, Status, Vote
-from swarm_consensus.features.event_log.client.values import LogPage
 from swarm_consensus.features.event_log.messages import EvidenceNotification
 from swarm_consensus.features.event_log.node.trail import evidence_append
 from swarm_consensus.views.decision_log import line_of
@@ -24,7 +24,6 @@ from swarm_consensus.views.evidence.explanation import EvidenceQuality, Explanat
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
 from swarm_consensus.views.evidence.lists import decision_lists
 from swarm_consensus.views.evidence.objects import explain_object
-from swarm_consensus.views.history.reader import EventLogReader
 from swarm_consensus.views.values import DecisionLine, ObjectLine
 
 NOW_S = 1_800_000_000
@@ -36,28 +35,6 @@ LINE = DecisionLine(
 FUSED = replace(LINE, level='fused', index=0)
 POLICY = {'fusion': 'linear', 'confidence': 0.8, 'quorum': 2, 'deadline': 1.0}
 CUP = ObjectLine('object_1', 'cup', 0.9, (1.0, 2.0, 0.0), (0, 0, 0), (0, 0, 0), ('a',))
-# The time of writing and the value of each record, by robot and stream.
-Logs = dict[tuple[str, str], list[tuple[float, Any]]]
-
-
-def reader_of(logs: Logs) -> EventLogReader:
-    async def read(
-        robot, stream, *, offset=0, since=None, new=False, crossing=None, count_max, timeout
-    ):
-        if (robot, stream) not in logs:
-            return LogPage(Status.REFUSED, f"there is no stream '{stream}'")
-        records = [
-            SimpleNamespace(offset=n, published_ns=round(time_s * 1e9), data=b'', value=value)
-            for n, (time_s, value) in enumerate(logs[robot, stream])
-        ]
-        if new or crossing is not None:
-            offset = len(records)
-        elif since is not None:
-            offset = sum(x.published_ns < since * 1e9 for x in records)
-        page = records[offset : offset + count_max]
-        return LogPage(Status.DECIDED, '', tuple(page), offset + len(page), len(records))
-
-    return EventLogReader(read)
 
 
 def view_of(*lines: DecisionLine, heard=ROBOTS, objects=()) -> Any:
