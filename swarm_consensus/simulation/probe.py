@@ -8,10 +8,11 @@ after each step.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.policy.tuning import PolicyTuning
+from swarm_consensus.core.decide.values.types import Decision, Vote
 from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.errors import InvariantError
 from swarm_consensus.core.log.raft.status import Role
@@ -34,9 +35,9 @@ class Probe:
 
     __slots__ = (
         '_agreed',
+        '_coordinator',
         '_features',
         '_members',
-        '_policies',
         '_raft',
         '_robots',
         '_state',
@@ -46,7 +47,7 @@ class Probe:
     def __init__(self, runtime: RobotRuntime) -> None:
         self._raft = runtime._core.raft
         self._members = runtime._core.members
-        self._policies = runtime._core.coordinator.policies
+        self._coordinator = runtime._core.coordinator
         self._state = runtime.state
         self._log_writer = runtime._core.log_writer
         self._robots = len(runtime._core.config.robots) + runtime._core.config.guest
@@ -66,6 +67,22 @@ class Probe:
     def name(self) -> str:
         """Return the name of the robot."""
         return self._raft._state.robot
+
+    def follow_returns(self, receive: Callable[[str, Sequence[Vote]], None]) -> None:
+        """Pass on the subject and the recorded evidence of each decision that returns."""
+
+        def on_votes(
+            decision: Decision,
+            policy: Policy,
+            votes: Iterable[Vote],
+            exact: bool,
+            *,
+            is_return: bool = False,
+        ) -> None:
+            if is_return:
+                receive(decision.subject, tuple(votes))
+
+        self._coordinator.vote_listeners.append(on_votes)
 
     def look(self) -> tuple[Role, int, int, int]:
         """Return role, term, commit index, and the index of the last entry applied."""
@@ -94,7 +111,7 @@ class Probe:
 
     def policy(self, subject: str) -> Policy | None:
         """Return the policy by which the robot judges a subject."""
-        return self._policies.find(subject)
+        return self._coordinator.policies.find(subject)
 
     def tuning(self, subject: str) -> PolicyTuning | None:
         """Return the tuning of a subject in the applied log."""

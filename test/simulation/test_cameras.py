@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from itertools import combinations, product
 import sys
+from typing import Any
 
 import numpy as np
 import pytest
@@ -28,7 +29,7 @@ from swarm_consensus.core.decide.fusion.rules import RULES, Floats, fuse
 from swarm_consensus.core.decide.policy.policy import Policy
 from swarm_consensus.core.decide.runtime.answer_repeater import AnswerRepeater
 from swarm_consensus.core.decide.values.rule_names import ANY
-from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.decide.values.types import Decision, Vote
 from swarm_consensus.features.tuning.runtime import TuningFeature
 from swarm_consensus.simulation.cameras.expectation import confidence_range
 from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
@@ -218,6 +219,17 @@ def first_answer_stays_for_ever(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(CameraPlan, 'configs', configs)
 
 
+def return_is_explained_by_old_evidence(patch: pytest.MonkeyPatch) -> None:
+    """Record the first belief of each robot with every later decision."""
+    original = DecisionCoordinator._evidence_of
+    known: dict[str, Vote] = {}
+
+    def evidence_of(*arguments: Any) -> tuple[Vote, ...]:
+        return tuple(known.setdefault(vote.robot, vote) for vote in original(*arguments))
+
+    patch.setattr(DecisionCoordinator, '_evidence_of', evidence_of)
+
+
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
@@ -238,6 +250,7 @@ RECORDED: dict[Bug, tuple[int, str]] = {
     each_move_is_a_revision: (15, 'tolerance'),
     angles_do_not_wrap: (39, 'age'),
     majority_speaks_for_silent_robots: (21, 'age'),
+    return_is_explained_by_old_evidence: (74, 'evidence of a return'),
 }
 # The same for runs with the smallest file.
 RECORDED_SMALLEST: dict[Bug, tuple[int, str]] = {

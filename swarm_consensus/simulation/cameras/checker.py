@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
+import numpy as np
+
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade, DecisionReadResponse
-from swarm_consensus.core.decide.values.types import Decision
+from swarm_consensus.core.decide.values.types import Decision, Vote
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.finding_kinds import BELIEF_PERIOD_TOO_LONG
 from swarm_consensus.core.log.raft.effects import Persist
@@ -51,6 +53,8 @@ class CameraChecker(Observer):
         # By robot, the time of its last step.
         self._stepped_ns = dict.fromkeys(plan.cameras, 0)
         self._probes: dict[str, Probe] = {}
+        # The subjects whose decision has returned in this step, with the recorded evidence.
+        self._returns: list[tuple[str, Sequence[Vote]]] = []
         # By robot, the sum of the epochs in this steady scene.
         self._epochs: dict[str, int] = {}
         # By robot, the time since which it has run and seen the first subject without a break.
@@ -82,6 +86,7 @@ class CameraChecker(Observer):
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
         """Attach a probe to the robot."""
         self._probes[robot] = Probe(runtime)
+        self._probes[robot].follow_returns(lambda *each: self._returns.append(each))
 
     def crashed(self, now_ns: int, robot: str, where: str) -> None:
         """Discard the robot's volatile state."""
@@ -93,6 +98,8 @@ class CameraChecker(Observer):
     def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
         """Check the outputs of a robot."""
         self._stepped_ns[robot] = now_ns
+        while self._returns:
+            self._check_return(now_ns, robot, *self._returns.pop())
         for output in outputs:
             if isinstance(output, DecisionMade):
                 self._answers[output.decision.subject].published(now_ns, robot, output.decision)
@@ -119,6 +126,20 @@ class CameraChecker(Observer):
             # The swarm stores its format and its voters as keys. Like tunings, they ignore scenes.
             if not isinstance(command, KeyValueCommand | TuningCommand):
                 raise InvariantBroken('no writes', f'{robot} logs {command} in a steady scene')
+
+    def _check_return(self, now_ns: int, robot: str, subject: str, votes: Sequence[Vote]) -> None:
+        """Check that a decision that returns is explained by present evidence only."""
+        answers = self._answers[subject]
+        age_max_ns = self._plan.policy.evidence_age_max_ns
+        if self._plan.tuned or self._plan.policy.numbers or not age_max_ns:
+            return
+        since_ns = now_ns - age_max_ns - answers.transit_ns
+        for vote in votes:
+            best = int(np.argmax(vote.log_likelihood))
+            if not answers.history.may_favour(vote.robot, best, since_ns):
+                problem = f'{robot} records a belief that no recent image of {vote.robot} gives'
+                raise InvariantBroken('evidence of a return', problem)
+        self.totals['explained returns'] += 1
 
     def _check_epochs(self, now_ns: int, robot: str) -> None:
         # With `revise: never`, epochs repeat until the decision is final (docs/agreed.md).

@@ -14,6 +14,9 @@ from swarm_consensus.simulation.cameras.expectation import (
 )
 from swarm_consensus.simulation.cameras.plan import CameraPlan, ModelOutputs
 
+# Rounding for the radio may swap two labels that are this close.
+ROUNDING_NATS = 0.3
+
 
 class BeliefHistory:
     """The beliefs that the robots have had on a subject."""
@@ -37,6 +40,14 @@ class BeliefHistory:
         """Return the possible outputs for images since a time, of each robot that has some."""
         robots = zip(self._plan.cameras, self._scenes_since(since_ns), strict=True)
         return self._outputs_of(tuple(() if robot in without else seen for robot, seen in robots))
+
+    def may_favour(self, robot: str, label_index: int, since_ns: int) -> bool:
+        """Return whether an image of a robot since a time can have given a label the lead."""
+        others = self._plan.cameras.keys() - {robot}
+        return any(
+            (rows[:, label_index] >= rows.max(axis=1) - ROUNDING_NATS).any()
+            for rows in self.outputs_since(since_ns, without=others)
+        )
 
     def confidence_max(self, label: str, since_ns: int, *, is_firm: bool) -> float:
         """Return a bound on a label's confidence from images since a time; 0 without a quorum."""
