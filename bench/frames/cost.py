@@ -127,6 +127,7 @@ def _running(camera: Node, who: str, kind: str, rate_hz: float) -> Iterator[_Det
         for each in ('task:=detection', f'model:={MODEL}', f'input:={kind}', 'topic:=image'):
             command += ['-p', each]
         command += ['-p', f'rate_max:={rate_hz}', '-p', 'reliability:=reliable']
+        command += ['-p', 'cpu_share:=1.0']
     command += ['-r', f'__ns:={namespace}', '--log-level', 'error']
     with subprocess.Popen([sys.executable, '-m', *command]) as process:
         try:

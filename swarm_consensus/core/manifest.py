@@ -191,6 +191,7 @@ class Executable:
     :param is_client: whether it may use any name of consensus_node, and so follows all renames.
     :param shared_memory: whether it receives messages large enough to use shared memory.
     :param hosted: the node class that may run in the process of consensus_node; '' if none may.
+    :param group_module: the program that runs several such nodes of a robot in one process.
     """
 
     name: str
@@ -201,6 +202,7 @@ class Executable:
     services: tuple[str, ...] = ()
     shared_memory: bool = False
     hosted: str = ''
+    group_module: str = ''
     is_client: bool = False
 
 

@@ -6,11 +6,11 @@ from collections.abc import Collection, Iterator, Mapping
 import contextlib
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from swarm_consensus.core.decide.beliefs.robot_cameras import CAMERA_MARK
 from swarm_consensus.core.decide.policy.policy import labels_max
-from swarm_consensus.core.decide.policy.settings import serving
+from swarm_consensus.core.decide.policy.settings import EVIDENCE_AGE_MAX_S, serving
 from swarm_consensus.core.decide.values.rule_names import ANY
 from swarm_consensus.core.settings.draft import (
     EntryDraft,
@@ -31,7 +31,11 @@ from swarm_consensus.inference.label_files import file_among, read_label_file
 from swarm_consensus.inference.labels import distinct
 from swarm_consensus.inference.manifest import DETECTIONS_NODE, INFERENCE_NODE
 from swarm_consensus.inference.model_files import read_graph_file
-from swarm_consensus.inference.settings import DETECTIONS_PARAMETERS, INFERENCE_PARAMETERS
+from swarm_consensus.inference.settings import (
+    DETECTIONS_PARAMETERS,
+    INFERENCE_PARAMETERS,
+    InferenceSettings,
+)
 from swarm_consensus.inference.subjects.questions import (
     answered_subjects,
     grouped,
@@ -185,6 +189,26 @@ def subject_labels(swarm: Swarm, values: Values) -> Values:
     return {key: swarm.subjects[serving(swarm.subjects, str(values['subject']))][key]}
 
 
+# A shorter lifetime would give a `rate_min` beyond its range.
+_LIFETIME_S_MIN = 0.001
+
+
+def _renewal(swarm: Swarm, values: Values) -> Values:
+    """Return a `rate_min` for subjects whose evidence or answer lasts less than by default."""
+    names = (serving(swarm.subjects, name) for name in answered_subjects(values))
+    lifetimes_s = (
+        cast('float', swarm.subjects[name].get(key, 0.0))
+        for name in names
+        if name in swarm.subjects
+        for key in ('evidence_age_max', 'expires_after')
+    )
+    shortest_s = min(filter(None, lifetimes_s), default=EVIDENCE_AGE_MAX_S)
+    if 'rate_min' in values or shortest_s >= EVIDENCE_AGE_MAX_S:
+        return {}
+    usual_hz = InferenceSettings().rate_min
+    return {'rate_min': usual_hz * EVIDENCE_AGE_MAX_S / max(shortest_s, _LIFETIME_S_MIN)}
+
+
 def rate_limit_periods_s(given: Mapping[str, Any]) -> dict[str, float]:
     """Return the time between two beliefs on each subject of a node, if it has a `rate_max`."""
     rate_max_hz = given.get('rate_max')
@@ -201,7 +225,7 @@ INFERENCE = NodeList(
         **{name: f'subjects.<name>.{key}' for key, name in POLYGON_KEYS.items()},
     },
     INFERENCE_NODE,
-    derived=subject_labels,
+    derived=lambda swarm, values: {**subject_labels(swarm, values), **_renewal(swarm, values)},
     override='{rate_max: 5 Hz}',
     belief_periods_s=rate_limit_periods_s,
     rank=10,

@@ -38,6 +38,12 @@ WINDOW_UNUSABLE = FindingKind(
     meaning='the samples of [a window](topics.md#a-model-on-a-window) have gaps or a wrong rate',
     fix='correct `fields` or `window`, or the rate of the driver',
 )
+MODELS_OVER_BUDGET = FindingKind(
+    'models-over-budget',
+    FindingGroup.SENSORS,
+    meaning='[the CPU budget](sensors.md#cpu-time) makes a model too slow for its subjects',
+    fix='raise `cpu_share`, or use a smaller model or an accelerator',
+)
 PROVIDER_FALLBACK = FindingKind(
     'provider-fallback',
     FindingGroup.SENSORS,

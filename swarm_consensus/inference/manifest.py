@@ -45,7 +45,8 @@ MANIFEST = Manifest(
             ),
             services=('adopt_model',),
             shared_memory=True,
-            hosted='node.hosted_node:HostedInferenceNode',
+            hosted='node.cpu.hosted_node:HostedInferenceNode',
+            group_module='node.cpu.model_host',
         ),
         Executable(
             DETECTIONS_NODE,

@@ -1,7 +1,7 @@
 """
 An ONNX model, validated against its settings and ready to run.
 
-`InferenceNode.process` (node/inference_node.py) turns an image into a belief in three steps:
+`FramePipeline.process` (node/frame_pipeline.py) turns an image into a belief in three steps:
 
 1. The model's `preprocessor` writes the image into the input buffer (preprocess.py).
 2. `LoadedModel.run` returns one number for each label.

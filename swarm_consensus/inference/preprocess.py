@@ -146,6 +146,13 @@ class ImagePreprocessor:
         """Return the factor by which a decoder may shrink an image of this size."""
         return reduction_max(self.spec, self._place(height, width))
 
+    def placement_of(self, geometry: Geometry) -> Placement:
+        """Return the placement that an image of this geometry gets."""
+        plan = self._plan
+        if plan is not None and (plan.geometry, plan.placement.turns) == (geometry, self.turns):
+            return plan.placement
+        return self._place(geometry.height, geometry.width)
+
     def _input_size(self, height: int, width: int) -> tuple[int, int]:
         """Return the height and width of the input for an image of this size."""
         if self._sides is None:

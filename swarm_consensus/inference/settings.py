@@ -216,6 +216,11 @@ class InferenceSettings(SettingsGroup):
     """Test runs at start, so that the first frame is not slow. There are at least 2."""
     rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True, tier='main')] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
+    rate_min: Annotated[float, Option(0.01, 10_000.0, 'Hz', tunable=True)] = 2.0
+    """Inference rate while the image does not change. In swarm.yaml, the default is higher for a
+    subject whose evidence lasts less than 3 s."""
+    cpu_share: Annotated[float, Option(0.01, 1.0, tunable=True)] = 0.2
+    """Part of the computer's CPU time that the models of a robot may use together. 1: no limit."""
     blind_camera: Literal['report', 'drop', 'ignore'] = 'drop'
     """For images that are dark, covered, saturated, garbled or frozen. `drop`: there is a finding,
     and they give no beliefs or detections. `report`: they give them, but search no floor and give

@@ -4,12 +4,16 @@ A thread that always processes the newest frame.
 The queue has one slot per subject. A new frame replaces a waiting frame of the same subject, so
 frames are never more than one run old and no backlog builds up. Subjects are served in arrival
 order. When all slots are full, the oldest waiting frame is dropped.
+
+The rate limit applies to the mean. A limit on each interval would drift against a camera of the
+same rate, whose frames would then wait for half a period on average.
 """
 
 from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Callable
+import math
 import threading
 import time
 from typing import Generic, TypeVar
@@ -17,6 +21,11 @@ from typing import Generic, TypeVar
 from swarm_consensus.core.ros.processes.progress import PROGRESS
 
 Frame = TypeVar('Frame')
+
+# A run may begin this part of a period early, if the one before it was that late.
+EARLY_PERIODS_MAX = 0.5
+# A camera may be slightly faster than its nominal rate.
+RATE_TOLERANCE = 1.01
 
 
 class InferenceWorker(Generic[Frame]):
@@ -50,6 +59,9 @@ class InferenceWorker(Generic[Frame]):
         self._thread: threading.Thread | None = None
         self._running = False
         self._busy_since: float | None = None
+        # When the last run would have begun at an even rate.
+        self._planned_s = -math.inf
+        self._held_until_s = -math.inf
 
     @property
     def busy_s(self) -> float:
@@ -91,6 +103,12 @@ class InferenceWorker(Generic[Frame]):
             self._rate_max = rate_max
             self._condition.notify()
 
+    def hold_until(self, time_s: float) -> None:
+        """Begin no run before a time of the monotonic clock; a later call replaces it."""
+        with self._condition:
+            self._held_until_s = time_s
+            self._condition.notify()
+
     def put(self, subject: str, frame: Frame) -> None:
         """Queue a frame without blocking; it is ignored if the worker is stopped."""
         with self._condition:
@@ -116,32 +134,40 @@ class InferenceWorker(Generic[Frame]):
             self._failed(error)
 
     def _process_frames(self) -> None:
-        begun = -float('inf')
-        while (frame := self._wait_for_frame(begun)) is not None:
-            begun = time.monotonic()
-            self._busy_since = begun
+        self._planned_s = -math.inf
+        while (frame := self._wait_for_frame()) is not None:
+            begun_s = time.monotonic()
+            period_s = self._period_s
+            earliest_s = begun_s - EARLY_PERIODS_MAX * period_s
+            self._planned_s = max(self._planned_s + period_s, earliest_s)
+            self._busy_since = begun_s
             self._process(frame)
             self._busy_since = None
             # Release the frame now rather than when the next arrives; it may be megabytes.
             del frame
 
-    def _wait_for_frame(self, begun: float) -> Frame | None:
+    def _wait_for_frame(self) -> Frame | None:
         """Wait for the rate limit and for a frame; return None when the worker stops."""
-        while self._wait_until_due(begun):
+        while self._wait_until_due():
             self._due()
             with self._condition:
                 self._condition.wait_for(lambda: self._waiting or not self._running)
                 # The limit may have been lowered meanwhile.
-                if self._running and self._remaining_s(begun) <= 0:
+                if self._running and self._remaining_s() <= 0:
                     return self._waiting.popitem(last=False)[1]
         return None
 
-    def _wait_until_due(self, begun: float) -> bool:
+    def _wait_until_due(self) -> bool:
         """Return False if the worker stops."""
         with self._condition:
-            while self._running and (remaining_s := self._remaining_s(begun)) > 0:
+            while self._running and (remaining_s := self._remaining_s()) > 0:
                 self._condition.wait(remaining_s)
             return self._running
 
-    def _remaining_s(self, begun: float) -> float:
-        return begun + 1.0 / self._rate_max - time.monotonic() if self._rate_max > 0 else 0.0
+    def _remaining_s(self) -> float:
+        return max(self._planned_s + self._period_s, self._held_until_s) - time.monotonic()
+
+    @property
+    def _period_s(self) -> float:
+        rate_max = self._rate_max
+        return 1.0 / (RATE_TOLERANCE * rate_max) if rate_max > 0 else 0.0

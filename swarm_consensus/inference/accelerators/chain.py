@@ -30,6 +30,7 @@ from swarm_consensus.inference.accelerators.providers import (
     describe_provider_error,
     parse_options,
 )
+from swarm_consensus.inference.accelerators.shared_sessions import shared_session, turn_of
 from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.model_files import hash_model
 from swarm_consensus.inference.spec import Spec
@@ -118,7 +119,8 @@ class ProviderChain:
         while True:
             running = self.running
             try:
-                return running.session.run(output_names, feed)
+                with turn_of(running.session):
+                    return running.session.run(output_names, feed)
             except Exception as error:
                 # A fault of the input or of the graph must not cost the accelerator.
                 if running.providers == (CPU,) or not self._runs_on_cpu(output_names, feed):
@@ -188,7 +190,7 @@ class ProviderChain:
         failures: dict[str, str] = {}
         while True:
             try:
-                session = self._create_session(names)
+                session = self._session_for(names)
                 break
             except Exception as error:
                 if names == [CPU]:
@@ -208,6 +210,13 @@ class ProviderChain:
         providers = tuple(session.get_providers())
         fallback = describe_fallback(self._choice, providers, self.unused)
         return RunningSession(session, providers, fallback)
+
+    def _session_for(self, providers: Sequence[str]) -> onnxruntime.InferenceSession:
+        spec = self._spec
+        threads = (spec.threads_intra, spec.threads_inter, spec.spin)
+        path = self._source if isinstance(self._source, str) else ''
+        key = (path, self._sha256, *providers, *spec.provider_options, *threads)
+        return shared_session(key, lambda: self._create_session(providers))
 
     # Before 1.31, onnxruntime holds the GIL while it loads a model.
     @PROGRESS.slow_work()

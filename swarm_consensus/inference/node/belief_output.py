@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 from typing import Any
 
 import numpy as np
@@ -19,7 +19,7 @@ from swarm_consensus.inference.node.output import ActiveModel, Arrival
 from swarm_consensus.inference.node.thumbnail_output import ThumbnailOutput, thumbnail_source
 from swarm_consensus.inference.subjects.presence import PresenceFilter
 from swarm_consensus.inference.subjects.questions import grouped
-from swarm_consensus.inference.subjects.scenes import SceneFilter
+from swarm_consensus.inference.subjects.scenes import INTERVAL_S_MAX, SceneFilter
 from swarm_consensus.msg import Belief
 
 # One image may show many objects.
@@ -50,6 +50,7 @@ class BeliefOutput:
         self._belief = Belief(robot=robot)
         self._presence = {subject: PresenceFilter() for subject in grouped(model.spec.detect)}
         self._scenes = SceneFilter()
+        self.result: Hashable = None
         self.set_model(model)
         self._publisher = node.create_lifecycle_publisher(
             Belief,
@@ -67,6 +68,15 @@ class BeliefOutput:
         self._labels = list(spec.answers)
         self._belief.labels_hash = labels_hash(spec.answers)
 
+    def still_period_s(self, wanted_s: float) -> float:
+        """See InferenceOutput; the mean over time needs images that are close enough."""
+        return min(wanted_s, INTERVAL_S_MAX)
+
+    def on_unchanged(self, arrival: Arrival) -> None:
+        """See InferenceOutput."""
+        for presence in self._presence.values():
+            presence.skip(arrival.stamp_ns)
+
     def on_inference_start(self, arrival: Arrival) -> None:
         """Do nothing; the result depends only on the image."""
 
@@ -76,6 +86,7 @@ class BeliefOutput:
         scenes = self._scenes
         of_image = self._rule.apply(answer)
         belief = scenes.update(arrival.subject, arrival.frame_id, of_image, arrival.stamp_ns)
+        self.result = int(of_image.argmax())
         latency = self._publish(arrival, loaded, arrival.subject, belief)
         if self._thumbnails is not None:
             source = thumbnail_source(arrival, loaded)
@@ -90,6 +101,7 @@ class BeliefOutput:
         # The new stamp of a repeated image would make old evidence look younger than it is.
         if arrival.is_repeat:
             return beliefs
+        self.result = tuple(self._presence[x].kind_of(score) for x, score in scores.items())
         for subject, score in scores.items():
             presence = self._presence[subject]
             # A blind image cannot show that nothing is there, but a sighting in it counts.

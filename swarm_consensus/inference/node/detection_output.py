@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from array import array
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from builtin_interfaces.msg import Time
@@ -41,6 +41,7 @@ class DetectionOutput:
     :param beliefs: the publisher for the subjects in `detect`, if there are any.
     :param zones: likewise for those with a `zone`.
     :param thumbnails: the publisher of thumbnails; `beliefs` owns and destroys it.
+    :param report_now: called with the values on the newest result, if that has turned a belief.
     """
 
     unit = 'pictures'
@@ -53,7 +54,12 @@ class DetectionOutput:
         beliefs: BeliefOutput | None = None,
         zones: ZoneTopics | None = None,
         thumbnails: ThumbnailOutput | None = None,
+        *,
+        report_now: Callable[[Mapping[str, str]], None] = lambda values: None,
     ) -> None:
+        self._report_now = report_now
+        self._leading_labels: dict[str, int] = {}
+        self.result: Hashable = None
         self._node = node
         self._model: Network = model
         self._places = places
@@ -83,6 +89,19 @@ class DetectionOutput:
         if self._beliefs is not None:
             self._beliefs.set_model(model)
 
+    def still_period_s(self, wanted_s: float) -> float:
+        """See InferenceOutput; the users of boxes get those of each image."""
+        publishers = (self._publisher, self._image_publisher)
+        has_users = self._places is not None or any(x.get_subscription_count() for x in publishers)
+        if has_users:
+            return 0.0
+        return wanted_s if self._zones is None else min(wanted_s, self._zones.camera.interval_s_max)
+
+    def on_unchanged(self, arrival: Arrival) -> None:
+        """See InferenceOutput."""
+        if self._beliefs is not None:
+            self._beliefs.on_unchanged(arrival)
+
     def on_inference_start(self, arrival: Arrival) -> None:
         """Retain the depth and transforms for this image while the model runs."""
         if self._places is not None:
@@ -97,9 +116,11 @@ class DetectionOutput:
         beliefs = {}
         if self._beliefs is not None:
             beliefs = self._beliefs.publish_presence(arrival, loaded, model.best_scores(answer))
+            self.result = self._beliefs.result
         # The new stamp of a repeated image would make old evidence look younger than it is.
         if self._zones is not None and not arrival.is_repeat:
             self._zones.add(_for_zones(arrival, model, answer), model.info.sha256, source)
+            self.result = self.result, len(boxes.scores)
         self._detected += len(boxes.scores)
         if boxes.refused:
             self._refused += boxes.refused
@@ -116,6 +137,11 @@ class DetectionOutput:
         latency: float = (self._node.get_clock().now().nanoseconds - arrival.stamp_ns) / 1e9
         if self._image_publisher.get_subscription_count():
             self._publish_image(arrival, loaded, boxes, labels)
+        leading = {subject: int(belief.argmax()) for subject, belief in beliefs.items()}
+        # Otherwise the views would show the new belief beside the detections before it.
+        if not leading.items() <= self._leading_labels.items():
+            self._leading_labels |= leading
+            self._report_now(self._recent.diagnostic_values())
         if self._thumbnails is not None:
             for subject, belief in beliefs.items():
                 self._thumbnails.on_belief(subject, PRESENCE_LABELS, belief, source)

@@ -37,6 +37,7 @@ class InferenceReport:
     :param dropping: why all frames are dropped on purpose; '' if they are not.
     :param missing: why frames do not arrive, if none or only a few do.
     :param blind: the finding about a camera that shows nothing, or that is shared.
+    :param over_budget: the finding that the CPU budget makes the node too slow.
     """
 
     info: ModelInfo
@@ -58,6 +59,7 @@ class InferenceReport:
     dropping: str = ''
     missing: Finding | None = None
     blind: Finding | None = None
+    over_budget: Finding | None = None
 
 
 @value
@@ -95,7 +97,8 @@ class Diagnostics:
         level, message = worst_level(report, new)
         # The camera's last images say nothing about a camera that sends none.
         blind = None if level == DiagnosticStatus.STALE else report.blind
-        findings = [*filter(None, (report.missing, blind)), *fallback_findings(report.info)]
+        found = filter(None, (report.missing, blind, report.over_budget))
+        findings = [*found, *fallback_findings(report.info)]
         texts = [finding.text for finding in findings]
         if level == DiagnosticStatus.OK and findings:
             level = DiagnosticStatus.WARN

@@ -2,8 +2,8 @@
 inference_node: turns the data of one sensor into evidence or detections, with any ONNX model.
 
 A reader thread only puts the serialized message in a mailbox. A worker thread takes the newest one,
-runs the model and publishes the result. Inference never blocks the executor, and onnxruntime
-releases the GIL while it computes.
+runs the model and publishes the result (frame_pipeline.py). Inference never blocks the executor,
+and onnxruntime releases the GIL while it computes.
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 import itertools
 import sys
-import time
 from typing import Any
 
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
@@ -28,21 +27,17 @@ from swarm_consensus.core.ros.patches.image_buffers import keep_image_buffers
 from swarm_consensus.core.ros.patches.parking import YieldingFuture
 from swarm_consensus.core.ros.sensor_reader import TakenMessage
 from swarm_consensus.inference.adoption import AdoptionAttempt
-from swarm_consensus.inference.errors import (
-    FrameError,
-    InvalidOutputError,
-    ModelError,
-    NonFiniteOutputError,
-    describe_error,
-    with_model,
-)
+from swarm_consensus.inference.errors import FrameError, ModelError, with_model
 from swarm_consensus.inference.finding_kinds import WINDOW_UNUSABLE
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.background_engine import BackgroundEngine
 from swarm_consensus.inference.node.belief_rate import BeliefRate
 from swarm_consensus.inference.node.camera.health import CameraHealth
 from swarm_consensus.inference.node.camera.mount import CameraMount
+from swarm_consensus.inference.node.cpu.budget import lower_priority
+from swarm_consensus.inference.node.cpu.model_runs import ModelRuns
 from swarm_consensus.inference.node.diagnostics import InferenceReport, fallback_findings
+from swarm_consensus.inference.node.frame_pipeline import FramePipeline
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
 from swarm_consensus.inference.node.model_topics import ModelTopics
@@ -53,7 +48,6 @@ from swarm_consensus.inference.node.sensor_views import view_message
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.status import FrameStatistics, InferenceStatusTopics
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
-from swarm_consensus.inference.preprocess import ImagePreprocessor
 from swarm_consensus.inference.pushed.offers import FileOffer
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import AUTO, Spec
@@ -88,6 +82,7 @@ class InferenceNode(ManagedNode):
         self._rate: BeliefRate | None = None
         self._output: InferenceOutput | None = None
         self._status: InferenceStatusTopics | None = None
+        self._pipeline: FramePipeline | None = None
         self._timer: Any = None
         self._address_watch: AddressWatch | None = None
         self._engine = BackgroundEngine(self.raise_in_executor)
@@ -132,7 +127,10 @@ class InferenceNode(ManagedNode):
                     f'{TEXT_CHARACTERS_MAX} are allowed'
                 )
                 return False
-        worker.put(subject, Arrival(message, stamp, stamp_ns, frame_id, subject, taken.data))
+        number = self._frames.counters.received
+        worker.put(
+            subject, Arrival(message, stamp, stamp_ns, frame_id, subject, taken.data, number)
+        )
         return True
 
     def _resume_reading(self) -> None:
@@ -143,54 +141,12 @@ class InferenceNode(ManagedNode):
     def process(self, arrival: Arrival) -> None:
         """Fill the model input, run the model and publish; called in the worker's thread."""
         loaded = self._loaded
-        assert loaded is not None and self._output is not None
-        assert self._model_topics is not None and self._camera is not None
+        assert loaded is not None and self._output is not None and self._pipeline is not None
         if loaded is not self._in_use:
             self._in_use = loaded
             self._output.set_model(loaded.model)
             self._apply_parameters({})
-        self._output.on_inference_start(arrival)
-        begun = time.perf_counter()
-        if self._mount is not None and isinstance(loaded.model.preprocessor, ImagePreprocessor):
-            loaded.model.preprocessor.turns = self._mount.turns(arrival.frame_id)
-        try:
-            self._model_topics.tune_pixels(loaded)
-            pixels = loaded.sensor.write(arrival.message)
-        except FrameError as error:
-            self._frames.counters.malformed += 1
-            self._frames.warn(f'frame dropped: {error}')
-            return
-        if (checked := self._camera.checked(arrival, pixels)) is None:
-            self._frames.counters.blind += 1
-            return
-        if (switch := self._model_topics.switch) is not None:
-            switch.usable_message = arrival.serialized
-            if switch.is_outdated(loaded.model):
-                return
-        written = time.perf_counter()
-        if loaded.sensor.warning and (warning := loaded.sensor.warning(arrival.message)):
-            self._frames.warn(warning)
-        try:
-            answer = loaded.model.run()
-        except Exception as error:  # noqa: BLE001 -- onnxruntime's errors have no common type
-            self._frames.counters.failed += 1
-            self._frames.warn(f'the model failed: {describe_error(error)}')
-            return
-        done = time.perf_counter()
-        self._frames.preprocess.add(written - begun)
-        self._frames.run.add(done - written)
-        try:
-            latency = self._output.publish(checked, loaded, answer)
-        except NonFiniteOutputError as error:
-            self._frames.counters.non_finite += 1
-            self._frames.warn(f'answer dropped: {error}')
-            return
-        except InvalidOutputError as error:
-            self._frames.counters.invalid += 1
-            self._frames.warn(f'answer dropped: {error}')
-            return
-        self._frames.counters.published += 1
-        self._frames.latency.add(latency)
+        self._pipeline.process(arrival, loaded)
 
     # -- lifecycle --------------------------------------------------------------------------------
 
@@ -228,8 +184,27 @@ class InferenceNode(ManagedNode):
         self._adoption = self._make_model_adoption(spec)
         self._loaded = ActiveModel(model, sensor)
         self._in_use = self._loaded
-        self._output = make_output(self, self._robot, model, values, self._belief_numbers)
+        self._status = InferenceStatusTopics(
+            self, self._robot, self._subject, self._frames, tuple(grouped(values['detect']))
+        )
+        self._output = make_output(
+            self,
+            self._robot,
+            model,
+            values,
+            self._belief_numbers,
+            report_now=self._status.repeat_with,
+        )
         self._create_entities(sensor, values, values['topic'] or TOPICS[spec.input])
+        assert self._model_topics is not None and self._camera is not None
+        self._pipeline = FramePipeline(
+            self._output,
+            self._frames,
+            ModelRuns(self._output, self._worker.hold_until),
+            model_topics=self._model_topics,
+            camera=self._camera,
+            mount=self._mount,
+        )
         self._apply_parameters(values)
         self._log_ready(model)
 
@@ -263,6 +238,7 @@ class InferenceNode(ManagedNode):
         for part in (self._model_topics, self._camera, self._mount):
             if part is not None:
                 part.destroy()
+        self._pipeline = None
         self._model_topics = None
         self._camera = None
         self._mount = None
@@ -304,9 +280,6 @@ class InferenceNode(ManagedNode):
 
     def _create_entities(self, source: Sensor, values: Mapping[str, Any], topic: str) -> None:
         assert self._worker is not None
-        self._status = InferenceStatusTopics(
-            self, self._robot, self._subject, self._frames, tuple(grouped(values['detect']))
-        )
         group = MutuallyExclusiveCallbackGroup()
         self._input = self._make_input(source, values, topic, group)
         self._rate = BeliefRate(
@@ -383,18 +356,20 @@ class InferenceNode(ManagedNode):
 
     def _apply_parameters(self, changed: Mapping[str, Value]) -> None:
         """Apply parameters that may change while the node is active."""
-        if self._output is None or self._rate is None or self._input is None:
+        if self._pipeline is None:
             return
+        assert self._output is not None and self._rate is not None and self._input is not None
         values: Mapping[str, Any] = self._settings.values
         overrides = self._model_topics.overrides(self._in_use) if self._model_topics else {}
         self._output.apply_parameters({**values, **overrides})
+        self._pipeline.runs.apply_parameters(values)
         self._input.set_input_timeout(values['input_timeout'])
         if 'rate_max' in changed:
             self._rate.set_rate_max(values['rate_max'])
 
     def _publish_diagnostics(self) -> None:
         assert self._loaded is not None and self._worker is not None
-        assert self._adoption is not None and self._input is not None
+        assert self._adoption is not None and self._input is not None and self._pipeline is not None
         assert self._rate is not None and self._output is not None and self._status is not None
         self._rate.expire_flow_limit()
         self._engine.follow(self._loaded.model.info)
@@ -438,6 +413,7 @@ class InferenceNode(ManagedNode):
             dropping=dropping,
             missing=missing,
             blind=blind,
+            over_budget=self._pipeline.runs.finding(),
         )
         self._status.publish(report)
 
@@ -492,6 +468,7 @@ class InferenceNode(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run inference_node; returns the exit code."""
+    lower_priority()
     return node_main(InferenceNode, 'inference_node', __doc__, INFERENCE_PARAMETERS, arguments)
 
 

@@ -23,6 +23,7 @@ class MeasurementOutput:
     """Publisher of `measurement`; see `InferenceOutput`."""
 
     unit = 'measurements'
+    result = None
 
     def __init__(self, node: ManagedNode, robot: str, model: Regressor) -> None:
         self._node = node
@@ -36,6 +37,13 @@ class MeasurementOutput:
 
     def set_model(self, model: Network) -> None:
         """Do nothing; the names of the numbers come from the subject."""
+
+    def still_period_s(self, wanted_s: float) -> float:
+        """See InferenceOutput; a change that is too small for the comparison may move a number."""
+        return 0.0
+
+    def on_unchanged(self, arrival: Arrival) -> None:
+        """Do nothing; no image is skipped."""
 
     def on_inference_start(self, arrival: Arrival) -> None:
         """Do nothing; the result depends only on the frame."""

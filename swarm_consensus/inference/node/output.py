@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from dataclasses import field
 from typing import Any, Protocol
 
@@ -21,6 +21,7 @@ class Arrival:
     :param message: the message, or its view (sensor_views.py).
     :param stamp: capture time, or arrival time if the message has no stamp.
     :param serialized: the message as it was received, for the trial of a new model.
+    :param number: how many messages have arrived, with those that were not processed.
     :param is_blind: whether the image is dark, covered, saturated, plain, garbled or frozen,
         or cannot show an absence for another reason.
     :param is_repeat: whether the image is a copy of the one before it, or another robot counts it.
@@ -32,6 +33,7 @@ class Arrival:
     frame_id: str
     subject: str
     serialized: bytes = b''
+    number: int = 0
     is_blind: bool = False
     is_repeat: bool = False
 
@@ -55,8 +57,18 @@ class InferenceOutput(Protocol):
 
     unit: str
 
+    @property
+    def result(self) -> Hashable:
+        """Return a value that changes with the answers that the last image suggests."""
+
+    def still_period_s(self, wanted_s: float) -> float:
+        """Return the longest time between results on a still scene; 0 if each image needs one."""
+
     def set_model(self, model: Network) -> None:
         """Use another model's labels, before `apply_parameters`; called in the worker thread."""
+
+    def on_unchanged(self, arrival: Arrival) -> None:
+        """Signal that an image is skipped, since it is like the last one."""
 
     def on_inference_start(self, arrival: Arrival) -> None:
         """Signal that the model starts on this frame; called in the worker thread."""

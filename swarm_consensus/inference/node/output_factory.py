@@ -6,7 +6,7 @@ Each output is imported only when it is needed, because its message types are sl
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from swarm_consensus.core.ros.managed import ManagedNode
@@ -23,8 +23,10 @@ def make_output(
     model: Network,
     values: Mapping[str, Any],
     belief_numbers: Iterator[int],
+    *,
+    report_now: Callable[[Mapping[str, str]], None],
 ) -> InferenceOutput:
-    """Return the output, given the parameters of the node."""
+    """Return the output, given the parameters of the node; see `DetectionOutput`."""
     if isinstance(model, Regressor):
         from swarm_consensus.inference.node.measurement_output import MeasurementOutput
 
@@ -54,4 +56,4 @@ def make_output(
 
         zones = ZoneTopics(node, robot, values, thumbnails)
     assert isinstance(model, Detector)
-    return DetectionOutput(node, model, places, beliefs, zones, thumbnails)
+    return DetectionOutput(node, model, places, beliefs, zones, thumbnails, report_now=report_now)

@@ -31,16 +31,22 @@ class Sensor:
     Reader for one kind of sensor message.
 
     :param message_type: message type to subscribe to.
-    :param write: puts the data of a message into the model's input, and returns its image, if it
-        is one, possibly at a reduced scale; raises FrameError.
+    :param decode: returns the content of a message: an image as `Pixels`, possibly at a reduced
+        scale, and any other message unchanged; raises FrameError.
+    :param fill: puts that content into the model's input; raises FrameError.
     :param read: returns the image in a message, at full scale; None if the sensor has no images.
     :param warning: returns why a valid message may give poor results, or ''.
     """
 
     message_type: type
-    write: Callable[[Any], Pixels | None]
+    decode: Callable[[Any], Any]
+    fill: Callable[[Any], None]
     read: Callable[[Any], Pixels] | None = None
     warning: Callable[[Any], str] | None = None
+
+    def write(self, message: Any) -> None:
+        """Put the data of a message into the model's input; raises FrameError."""
+        self.fill(self.decode(message))
 
 
 # Default topic for each kind of input.
@@ -70,11 +76,6 @@ def stamp_and_frame(message: Any) -> tuple[Time | None, str]:
     return (stamp if set_by_driver and fits else None), header.frame_id
 
 
-def _written(preprocessor: ImagePreprocessor, pixels: Pixels) -> Pixels:
-    preprocessor.write(pixels)
-    return pixels
-
-
 def _image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     from sensor_msgs.msg import Image
 
@@ -83,7 +84,7 @@ def _image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     def read(message: Image) -> Pixels:
         return read_image(message, spec.image_pixels_max)
 
-    return Sensor(Image, lambda message: _written(preprocessor, read(message)), read)
+    return Sensor(Image, read, preprocessor.write, read)
 
 
 def _compressed_image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
@@ -96,16 +97,15 @@ def _compressed_image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     def read(message: CompressedImage) -> Pixels:
         return decode_message(message.data, message.format, spec.image_pixels_max)
 
-    def write(message: CompressedImage) -> Pixels:
-        pixels = decode_message(
+    def decode(message: CompressedImage) -> Pixels:
+        return decode_message(
             message.data, message.format, spec.image_pixels_max, preprocessor.reduction_max
         )
-        return _written(preprocessor, pixels)
 
     def warning(message: CompressedImage) -> str:
         return '' if spec.color is Color.GRAY else lost_color(message.format)
 
-    return Sensor(CompressedImage, write, read, warning)
+    return Sensor(CompressedImage, decode, preprocessor.write, read, warning)
 
 
 def _laser_scan(_spec: Spec, preprocessor: Preprocessor) -> Sensor:
@@ -117,7 +117,7 @@ def _laser_scan(_spec: Spec, preprocessor: Preprocessor) -> Sensor:
         ranges = np.frombuffer(message.ranges, np.float32)
         preprocessor.write(ranges, message.range_min, message.range_max)
 
-    return Sensor(LaserScan, write)
+    return Sensor(LaserScan, lambda message: message, write)
 
 
 def _tensor(_spec: Spec, preprocessor: Preprocessor) -> Sensor:
@@ -132,7 +132,7 @@ def _tensor(_spec: Spec, preprocessor: Preprocessor) -> Sensor:
             raise FrameError(f'data_offset {offset} is beyond the {values.size} values')
         preprocessor.write(values[offset:])
 
-    return Sensor(Float32MultiArray, write)
+    return Sensor(Float32MultiArray, lambda message: message, write)
 
 
 _SENSORS: dict[InputKind, Callable[[Spec, Preprocessor], Sensor]] = {

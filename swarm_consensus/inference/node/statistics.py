@@ -14,7 +14,7 @@ class Counters:
     """
     Frame counts since the node was configured. Each frame received while the node was active is
     either in progress or counted in one of `superseded`, `malformed`, `failed`, `non_finite`,
-    `invalid` and `published`.
+    `invalid`, `blind`, `unchanged` and `published`.
 
     :param received: frames that arrived, including those that were replaced in DDS.
     :param lost: frames that were lost on the way (see `SequenceGaps`).
@@ -25,6 +25,7 @@ class Counters:
     :param invalid: frames whose output was not of the declared kind.
     :param published: frames for which a belief was published.
     :param blind: frames that `blind_camera: drop` has dropped.
+    :param unchanged: images that did not need the model (cpu/still_scene.py).
     :param unstamped: frames without a stamp, for which the arrival time was used.
     """
 
@@ -38,6 +39,7 @@ class Counters:
     published: int = 0
     unstamped: int = 0
     blind: int = 0
+    unchanged: int = 0
 
 
 @value

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from copy import copy
 import time
 
-from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 from swarm_consensus.core.health.finding import Finding
@@ -13,7 +14,12 @@ from swarm_consensus.core.health.finding_kinds import TOPIC_SILENT
 from swarm_consensus.core.ros.inference_status import BLIND, inference_status
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import findings_value
-from swarm_consensus.inference.finding_kinds import FRAMES_LOST, PROVIDER_FALLBACK, WINDOW_UNUSABLE
+from swarm_consensus.inference.finding_kinds import (
+    FRAMES_LOST,
+    MODELS_OVER_BUDGET,
+    PROVIDER_FALLBACK,
+    WINDOW_UNUSABLE,
+)
 from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, status_values
 from swarm_consensus.inference.node.statistics import Counters, DurationWindow
 
@@ -21,7 +27,12 @@ WARNING_PERIOD = 5.0  # seconds between two logged warnings
 REMINDER_PERIOD = 300.0  # seconds between two identical warnings
 DIAGNOSTICS_DEPTH = 10
 # The problems of the other findings are logged where they occur.
-_LOGGED_ONCE = (FRAMES_LOST.code, TOPIC_SILENT.code, PROVIDER_FALLBACK.code)
+_LOGGED_ONCE = (
+    FRAMES_LOST.code,
+    TOPIC_SILENT.code,
+    PROVIDER_FALLBACK.code,
+    MODELS_OVER_BUDGET.code,
+)
 
 
 class FrameStatistics:
@@ -110,18 +121,19 @@ class InferenceStatusTopics:
         )
         self._diagnostics = Diagnostics(node.get_fully_qualified_name().lstrip('/'), robot, subject)
         self._logged: set[tuple[str, str]] = set()
+        self._repeatable: DiagnosticStatus | None = None
 
     def publish(self, report: InferenceReport) -> None:
         """Publish a report, and log what has changed."""
         result = self._diagnostics.status(report)
         status = result.status
+        self._repeatable = None
         if self._diagnostics_publisher.get_subscription_count():
             status.values = status_values(report)
             if result.findings:
                 status.values.append(findings_value(result.findings))
-            message = DiagnosticArray(status=[status])
-            message.header.stamp = self._node.get_clock().now().to_msg()
-            self._diagnostics_publisher.publish(message)
+            self._publish_diagnostics(status)
+            self._repeatable = status
         if self._subject:
             self._status_publisher.publish(inference_status(status, self._subject))
         for subject in self._detected:
@@ -131,6 +143,22 @@ class InferenceStatusTopics:
         for finding in result.findings:
             if finding is report.blind or finding.code == WINDOW_UNUSABLE.code:
                 self._frames.warn(str(finding))
+
+    def repeat_with(self, values: Mapping[str, str]) -> None:
+        """Publish the last report again with newer values, but only once; from any thread."""
+        last = self._repeatable
+        self._repeatable = None
+        if last is None:
+            return
+        status = copy(last)
+        merged = {pair.key: pair.value for pair in last.values} | dict(values)
+        status.values = [KeyValue(key=key, value=text) for key, text in merged.items()]
+        self._publish_diagnostics(status)
+
+    def _publish_diagnostics(self, status: DiagnosticStatus) -> None:
+        message = DiagnosticArray(status=[status])
+        message.header.stamp = self._node.get_clock().now().to_msg()
+        self._diagnostics_publisher.publish(message)
 
     def log_new_findings(self, findings: Sequence[Finding]) -> None:
         """Log those findings that the last call did not have."""

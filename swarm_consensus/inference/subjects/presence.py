@@ -89,6 +89,14 @@ class PresenceFilter:
             self._approach(target, interval_s, self.absent_after_s / _FALL_TIME_CONSTANTS)
         return _log_likelihoods(self._log_odds)
 
+    def skip(self, stamp_ns: int) -> None:
+        """Take an image that is like the last one; the next one must not count for its time."""
+        self._intervals.since_previous_s(stamp_ns)
+
+    def kind_of(self, score: float) -> int:
+        """Return 0 for the score of a miss, 1 for that of a doubtful box, and 2 for a sighting."""
+        return (score > MISS_SCORE_PART * self.sighting_score) + (score >= self.sighting_score)
+
     def _approach(self, target: float, interval_s: float, time_constant_s: float) -> None:
         share = share_of_new_image(interval_s, time_constant_s)
         self._log_odds += share * (target - self._log_odds)

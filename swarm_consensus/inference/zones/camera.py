@@ -177,6 +177,8 @@ class ZoneCamera:
             self._by_height.setdefault(height_m, {})[name] = zone
         self._intervals = ImageIntervals()
         self.sighting_score = SIGHTING_SCORE
+        # At longer intervals between its images, the evidence follows a change more slowly.
+        self.interval_s_max = _INTERVAL_S_MAX
         self.absent_after_s = ABSENT_AFTER_S
 
     def update(self, image: PosedImage) -> dict[str, bytes]:

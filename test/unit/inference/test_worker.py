@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from itertools import combinations
+import random
 import threading
 import time
+from types import SimpleNamespace
 
 import pytest
 from swarm_testing.idleness import assert_idle, threads_of
@@ -160,7 +163,9 @@ def test_worker_keeps_the_rate_limit_and_runs_the_newest_frame_next(monkeypatch)
     worker.stop()
     gaps = [later[0] - earlier[0] for earlier, later in zip(begun, begun[1:], strict=False)]
     assert len(gaps) >= 4
-    assert min(gaps) >= 0.199  # a busy machine makes gaps longer, never shorter
+    # One run may be half a period early, and the limit has a tolerance of 1 %.
+    for (first, (first_s, _)), (last, (last_s, _)) in combinations(enumerate(begun), 2):
+        assert last_s - first_s >= 0.198 * (last - first - 0.5)
     assert all(later[1] > earlier[1] + 1 for earlier, later in zip(begun, begun[1:], strict=False))
 
 
@@ -191,3 +196,23 @@ def test_idle_worker_sleeps():
     worker.start()
     assert_idle(threads_of() - others, wake_ups_per_s_max=10, seconds=0.3)
     worker.stop()
+
+
+def test_frames_of_a_camera_at_the_rate_limit_do_not_wait(monkeypatch):
+    jitter = random.Random(1)
+    arrivals_s = [number / 30.2 + jitter.uniform(0, 0.008) for number in range(3000)]
+    begun_s = []
+    clock = SimpleNamespace(now=0.0)
+    clock.monotonic = lambda: clock.now
+    monkeypatch.setattr(module, 'time', clock)
+    worker = InferenceWorker(lambda _: begun_s.append(clock.now), print, rate_max=30.0)
+
+    def wait_for_frame():
+        if len(begun_s) == len(arrivals_s):
+            return None
+        clock.now = max(arrivals_s[len(begun_s)], clock.now + worker._remaining_s())
+        return 'frame'
+
+    monkeypatch.setattr(worker, '_wait_for_frame', wait_for_frame)
+    worker._process_frames()
+    assert begun_s == arrivals_s

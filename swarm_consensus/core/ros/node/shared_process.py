@@ -1,175 +1,38 @@
-"""
-consensus_node with further nodes in its process (`processes.shared` in swarm.yaml).
-
-Each hosted node has its own thread, executor and ROS arguments. If it fails, it alone is destroyed
-and created again, by the rules of the supervisor, while consensus_node keeps running. All nodes
-end when consensus_node ends.
-"""
+"""consensus_node with further nodes in its process (`processes.shared` in swarm.yaml)."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
-import gc
-import os
-from pathlib import Path
 import sys
-import threading
-import time
-import traceback
 
-import msgspec
-
-from swarm_consensus.core.base.reasons import CANNOT_START
 from swarm_consensus.core.manifest import executables
-from swarm_consensus.core.ros.context import make_executor
-from swarm_consensus.core.ros.executor import PERMANENT_START_ERRORS, run, spin, spin_until_left
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.node.consensus_node import ConsensusNode
-from swarm_consensus.core.ros.processes.hosted import HostedNode, report
-from swarm_consensus.core.ros.processes.supervision import (
-    EXIT_CONFIGURATION,
-    ProcessEventKind,
-    Respawn,
-)
+from swarm_consensus.core.ros.node_threads import NodeThreads, hosted_by_command_line
+from swarm_consensus.core.ros.processes.hosted import HostedNode
 
 # The runtime waits this long for Python's global lock after each system call while a hosted node
 # computes in Python. With the default of 5 ms, one step can outlast a heartbeat.
 SWITCH_INTERVAL_S = 0.0005
-# A model that does not return must not delay the exit or restart of consensus_node any longer.
-END_WAIT_S = 3.0
-
-
-class NodeThread:
-    """
-    Runs a hosted node until `stop`, and restarts it after a failure.
-
-    :param build: creates the node.
-    :param respawn: restart policy; None disables restarts.
-    """
-
-    def __init__(
-        self, label: str, build: Callable[[], ManagedNode], respawn: Respawn | None
-    ) -> None:
-        self._build_node = build
-        self._respawn = respawn
-        self._report = partial(report, label)
-        self._stopping = threading.Event()
-        # Guards `_interrupt`, which must not reach an executor that is shut down.
-        self._lock = threading.Lock()
-        self._interrupt: Callable[[], object] | None = None
-        self._thread = threading.Thread(target=self._supervise, name=label, daemon=True)
-
-    @property
-    def running(self) -> bool:
-        """Whether the thread has started and not ended."""
-        return self._thread.is_alive()
-
-    def start(self) -> None:
-        """Start the thread."""
-        self._thread.start()
-
-    def stop(self) -> None:
-        """Ask the node to shut down, without waiting."""
-        with self._lock:
-            self._stopping.set()
-            if self._interrupt is not None:
-                self._interrupt()
-
-    def join(self, deadline: float) -> None:
-        """Wait for the node to end, at most until a time of the monotonic clock."""
-        if self.running:
-            self._thread.join(max(0.0, deadline - time.monotonic()))
-        if self.running:
-            self._report(f'[WARN] still busy {END_WAIT_S:g} s after shutdown; the process ends now')
-
-    def _supervise(self) -> None:
-        deaths = 0
-        while not self._stopping.is_set():
-            self._report(f'started, process {os.getpid()}', ProcessEventKind.STARTED)
-            began = time.monotonic()
-            try:
-                code, reason = self._run_node()
-            except Exception as error:  # noqa: BLE001 -- reported; consensus_node must go on
-                self._report(traceback.format_exc().rstrip())
-                code = 1
-                reason = type(error).__name__
-            reason = ' '.join(reason.split())
-            if self._stopping.is_set():
-                return
-            if code == 0:
-                self._report('exited by itself; not restarted', ProcessEventKind.ENDED)
-                return
-            if code == EXIT_CONFIGURATION:
-                text = f'not restarted, fix its configuration: {reason}'
-                self._report(text, ProcessEventKind.FAILED)
-                return
-            if self._respawn is None:
-                self._report(f'died ({reason}); not restarted', ProcessEventKind.DIED)
-                return
-            deaths = 1 if time.monotonic() - began >= self._respawn.healthy_after else deaths + 1
-            delay = self._respawn.delay(deaths)
-            self._report(f'died ({reason}); restart in {delay:g} s', ProcessEventKind.RESTARTING)
-            # Reference cycles keep the old node and its model. The oldest generation is rarely
-            # collected, and the objects of the start are frozen, which keeps this pause short.
-            gc.collect()
-            self._stopping.wait(delay)
-
-    def _run_node(self) -> tuple[int, str]:
-        """Run the node once; return the exit code that its process would have, and the reason."""
-        with ExitStack() as cleanup:
-            node = None
-            ended = threading.Event()
-            try:
-                node = self._build_node()
-                cleanup.callback(node.destroy_node)
-                executor = make_executor()
-                cleanup.callback(executor.shutdown)
-                cleanup.callback(node.end)
-                executor.add_node(node)
-                node.call_after_shutdown(ended.set)
-                if node.autostart and not self._stopping.is_set():
-                    node.start()
-            except PERMANENT_START_ERRORS as error:
-                reason = CANNOT_START.format(reason=error)
-                self._report(reason)
-                return EXIT_CONFIGURATION if node is None else node.exit_code or 1, reason
-            self._set_stop_callback(partial(executor.create_task, ended.set))
-            cleanup.callback(self._set_stop_callback, None)
-            if not self._stopping.is_set():
-                spin(executor, ended, f'{node.get_name()} executor')
-            spin_until_left(executor, node)
-        return node.exit_code, node.failure
-
-    def _set_stop_callback(self, interrupt: Callable[[], object] | None) -> None:
-        with self._lock:
-            self._interrupt = interrupt
 
 
 class _HostingNode(ConsensusNode):
     """consensus_node, which starts the hosted nodes after itself and ends them before itself."""
 
-    def __init__(self, threads: Sequence[NodeThread]) -> None:
+    def __init__(self, threads: NodeThreads) -> None:
         super().__init__()
         self._threads = threads
         if not self.autostart:
-            self._start_threads()
+            threads.start()
 
     def start(self) -> None:
         super().start()
-        self._start_threads()
-
-    def _start_threads(self) -> None:
-        for thread in self._threads:
-            thread.start()
+        self._threads.start()
 
     def destroy_node(self) -> None:
-        for thread in self._threads:
-            thread.stop()
-        deadline = time.monotonic() + END_WAIT_S
-        for thread in self._threads:
-            thread.join(deadline)
+        self._threads.stop()
         super().destroy_node()
 
 
@@ -179,26 +42,17 @@ def _node_class(node: HostedNode) -> Callable[..., ManagedNode]:
     return node_class
 
 
-def _build_node(node: HostedNode) -> ManagedNode:
-    return _node_class(node)(cli_args=list(node.arguments), use_global_arguments=False)
-
-
 def main() -> int:
     """Run the command line of `host_arguments`; return the exit code of consensus_node."""
-    nodes = msgspec.json.decode(Path(sys.argv[1]).read_bytes(), type=list[HostedNode])
+    nodes = hosted_by_command_line()
     for node in nodes:
         # Loading a native library holds the global lock, so do it before there are heartbeats.
         # The node's thread repeats a failed import and reports it.
         with suppress(Exception):
             _node_class(node)
-    respawn = None if '--no-respawn' in sys.argv else Respawn()
-    threads = [NodeThread(node.label, partial(_build_node, node), respawn) for node in nodes]
+    threads = NodeThreads(nodes, _node_class)
     sys.setswitchinterval(SWITCH_INTERVAL_S)
-    code = run(partial(_HostingNode, threads))
-    if any(thread.running for thread in threads):
-        # Unloading the libraries under a running model would crash the process.
-        os._exit(code)
-    return code
+    return threads.run_host(partial(_HostingNode, threads))
 
 
 if __name__ == '__main__':

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
 import shlex
@@ -12,6 +13,7 @@ from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.ros.processes import middleware
+from swarm_consensus.core.ros.processes.hosted import GROUP_HOST
 from swarm_consensus.core.settings.names.renaming import (
     qos_parameters,
     remappings,
@@ -61,10 +63,15 @@ def compose(
             swarm, robot, CONSENSUS_NODE, CONSENSUS_NODE, parameters, hosts=bool(hosted)
         )
         specs.append(host)
+        counts = Counter(section.executable for section, _, _ in nodes)
         for section, name, values in nodes:
             own: dict[str, Value] = {'robot': robot.name} if 'robot' in section.owned else {}
             spec = _node_spec(swarm, robot, section.executable, name, {**clock, **own, **values})
-            specs.append(replace(spec, host=host.label) if spec.executable in hosted else spec)
+            if spec.executable in hosted:
+                spec = replace(spec, host=host.label)
+            elif counts[spec.executable] > 1 and executables()[spec.executable][1].group_module:
+                spec = replace(spec, host=replace(spec, name=GROUP_HOST).label)
+            specs.append(spec)
     return specs
 
 

@@ -19,6 +19,8 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.processes.supervision import ProcessEventKind
 
 HOST_MODULE = 'swarm_consensus.core.ros.node.shared_process'
+# The name of the hidden node that hosts a group of nodes with one executable.
+GROUP_HOST = '_models'
 
 _FORMAT = 'RCUTILS_CONSOLE_OUTPUT_FORMAT'
 _ROS_FORMAT = '[{severity}] [{time}] [{name}]: {message}'
@@ -31,7 +33,7 @@ _END = re.compile(r'\x1e(?=(?:\x1b\[0?m)?$)')
 @value
 class HostedNode:
     """
-    A node that runs in the process of its robot's consensus_node.
+    A node that runs in the process of its robot's consensus_node, or of a group.
 
     :param label: display name, such as 'robot_1/inference_node'.
     :param logger: name of the node's logger.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 import sys
 
@@ -12,7 +13,7 @@ from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.manifest import executables
 from swarm_consensus.core.ros.processes.child_process import ProcessCommand
-from swarm_consensus.core.ros.processes.hosted import HOST_MODULE, HostedNode
+from swarm_consensus.core.ros.processes.hosted import GROUP_HOST, HOST_MODULE, HostedNode
 from swarm_consensus.core.ros.processes.parameter_file import logger_name, prepare
 
 
@@ -62,6 +63,8 @@ def by_process(specs: Iterable[NodeSpec]) -> list[tuple[NodeSpec, list[NodeSpec]
     """Return each node that has a process, with the nodes that it hosts, which follow it."""
     found: dict[str, tuple[NodeSpec, list[NodeSpec]]] = {}
     for spec in specs:
+        if spec.host.endswith(f'/{GROUP_HOST}') and spec.host not in found:
+            found[spec.host] = replace(spec, name=GROUP_HOST, parameters={}, host=''), []
         if spec.host in found:
             found[spec.host][1].append(spec)
         else:
@@ -83,12 +86,24 @@ def host_arguments(
     """Return the arguments of Python that run several nodes; the host's ROS arguments follow."""
     file = folder / f'{logger_name(host)}.hosted.json'
     file.write_bytes(msgspec.json.encode(hosted))
-    arguments = ['-m', HOST_MODULE, str(file), *([] if respawn else ['--no-respawn'])]
+    arguments = [
+        '-m',
+        _host_module(host.executable),
+        str(file),
+        *([] if respawn else ['--no-respawn']),
+    ]
     if log_level:
         # ROS reads log levels only from the arguments of the process.
         for node in hosted:
             arguments += ['--ros-args', '--log-level', f'{node.logger}:={log_level}', '--']
     return arguments
+
+
+def _host_module(executable: str) -> str:
+    if executable == CONSENSUS_NODE:
+        return HOST_MODULE
+    manifest, declared = executables()[executable]
+    return manifest.module_name(declared.group_module)
 
 
 def _module(executable: str) -> str:

@@ -24,7 +24,9 @@ subjects: {sign: {labels: [stop, go]}}
 HOST, GUEST = 'a/consensus_node', 'a/inference_node'
 
 
-def test_only_inference_is_hosted_in_process_and_only_if_configured(tmp_path: Path) -> None:
+def test_inference_nodes_share_a_process_which_is_that_of_consensus_only_if_configured(
+    tmp_path: Path,
+) -> None:
     (tmp_path / 'm.onnx').write_text('model')
     (tmp_path / 'swarm.yaml').write_text(FILE)
     specs = compose(load_swarm(tmp_path / 'swarm.yaml'))
@@ -32,8 +34,7 @@ def test_only_inference_is_hosted_in_process_and_only_if_configured(tmp_path: Pa
         ('small/consensus_node', 'small/inference_sign', 'small/second'),
         ('small/velocity_gate',),
         ('large/consensus_node',),
-        ('large/inference_sign',),
-        ('large/second',),
+        ('large/_models', 'large/inference_sign', 'large/second'),
         ('large/velocity_gate',),
     ]
 

@@ -1,0 +1,1 @@
+"""How the models of a robot share its CPU and its processes."""
