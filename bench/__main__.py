@@ -35,6 +35,7 @@ MODULES = {
     'raft_dds': 'bench.raft_dds',
     'raft_disk': 'bench.raft_disk',
     'client': 'bench.client',
+    'subjects': 'bench.subjects',
     'refusals': 'bench.refusals',
     'demo': 'bench.demo',
     'appends': 'bench.features.event_log.appends',

@@ -39,13 +39,13 @@ ORDER = {'at': {'x': 1.0, 'y': 2.0}, 'to': {'x': 3.0, 'y': 4.0}, 'data': 'pallet
 
 @asynccontextmanager
 async def server(
-    directory: Path, *options: str
+    directory: Path, *options: str, role: str = 'orders'
 ) -> AsyncIterator[tuple[aiohttp.ClientSession, int]]:
-    """Run a server; yield a session with the token of an order system, and the process id."""
+    """Run a server; yield a session with the token of a role, and the process id."""
     token = directory / 'token'
     command = ['-m', 'swarm_consensus.cli.main', 'dashboard', '--no-page', '--port=0', *options]
     process = await asyncio.create_subprocess_exec(
-        sys.executable, *command, f'--role-token=orders:{token}', stdout=subprocess.PIPE
+        sys.executable, *command, f'--role-token={role}:{token}', stdout=subprocess.PIPE
     )
     try:
         url = (await process.stdout.readline()).decode().strip()

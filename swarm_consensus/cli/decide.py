@@ -8,7 +8,7 @@ from pathlib import Path
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.client.cli.asking import add_robot_arguments, ask, print_chosen_robot
 
 if TYPE_CHECKING:
     from swarm_consensus.client import AsyncioSwarmClient, Decision
@@ -38,6 +38,10 @@ def run(arguments: argparse.Namespace) -> int:
     """Run the verb; return 1 if there is no answer within the timeout."""
     from swarm_consensus.cli._support.decision_text import print_decision
 
+    is_plain = not (arguments.follow or arguments.why or arguments.images)
+    if is_plain and arguments.subject and (present := _local_decision(arguments)) is not None:
+        return print_decision(present, arguments.json)
+
     async def question(client: AsyncioSwarmClient) -> int:
         async def show(decision: Decision) -> int:
             wanted = (arguments.why or arguments.images) and (decision.answered or decision.expired)
@@ -63,6 +67,21 @@ def run(arguments: argparse.Namespace) -> int:
         return 0
 
     return ask(arguments, question, names_robot=True)
+
+
+def _local_decision(arguments: argparse.Namespace) -> Decision | None:
+    """Return the decision if a robot on this host has one, so that ROS need not be loaded."""
+    from swarm_consensus.core.client.cli.local_read import read_locally
+    from swarm_consensus.core.client.values import awaited_decision
+
+    found = read_locally(arguments, arguments.subject)
+    if found is None:
+        return None
+    namespace, reading = found
+    decision = awaited_decision(reading, revision_min=1)
+    if decision is not None and not (arguments.robot or arguments.namespace):
+        print_chosen_robot(namespace.rpartition('/')[2])
+    return decision
 
 
 def _namespaces(arguments: argparse.Namespace) -> dict[str, str]:

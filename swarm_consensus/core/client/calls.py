@@ -302,6 +302,41 @@ class GoalCall(Call[T]):
         self._cancel_goal()
 
 
+class ShortcutGoalCall(GoalCall[T]):
+    """
+    A goal that is sent only if a cheaper request does not give its result.
+
+    :param shortcut: starts that request, given the remaining time; its result may be None.
+    """
+
+    def __init__(
+        self,
+        shortcut: Callable[[float], PollingFuture[T | None]],
+        client: ActionClient,
+        **more: Any,
+    ) -> None:
+        super().__init__(client, **more)
+        self._shortcut: Callable[[float], PollingFuture[T | None]] | None = shortcut
+
+    def send(self, left: float) -> None:
+        shortcut = self._shortcut
+        self._shortcut = None
+        if shortcut is None:
+            super().send(left)
+        else:
+            shortcut(left).add_done_callback(lambda done: self.run_guarded(self._on_shortcut, done))
+
+    def _on_shortcut(self, done: PollingFuture[T | None]) -> None:
+        if self.has_ended:
+            return
+        result = done.result()
+        if result is not None:
+            self.finish(lambda: result)
+        elif self._handle is None:
+            self.schedule_resend(0.0)
+            self.advance(time.monotonic())
+
+
 class LastingGoalCall(GoalCall[T]):
     """
     A goal that may run for days, and whose cancellation also ends the underlying work.

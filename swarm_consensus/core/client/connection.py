@@ -211,6 +211,12 @@ class RobotConnection:
             retry=retry,
         )
 
+    def has_channel(self, kind: Any, name: str) -> bool:
+        """Return whether a service is on an open local channel; the first call looks for one."""
+        self.check_open()
+        routes = self._routes.get(name) or self.routes(kind, name)
+        return routes.has_channel(routes.choose_robot(0))
+
     def routes(self, kind: Any, name: str) -> ServiceRoutes:
         """Create the paths to a service."""
         manifest, declared = requester_services()

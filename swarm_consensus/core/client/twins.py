@@ -64,9 +64,7 @@ def awaited(
     """
 
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
-        for name, value in options.items():
-            if name.startswith('on_') and callable(value):
-                options[name] = self._bridge.bind_to_loop(value)
+        _bind_callbacks(self._bridge, options)
         return await self._bridge.ask(
             lambda client: method(self._origin(client), *arguments, **options)
         )
@@ -78,13 +76,14 @@ def awaited(
 def service_twin(
     method: Callable[Concatenate[OriginT, P], PollingFuture[T]],
 ) -> Callable[Concatenate[Twin, P], Coroutine[Any, Any, T]]:
-    """Return the twin of a method that always calls the same service; see `awaited`."""
+    """Return the twin of a method that always calls the same service or action; see `awaited`."""
 
     def start(self: Twin, arguments: Any, options: Any, client: Any) -> PollingFuture[T]:
         return method(self._origin(client), *arguments, **options)
 
     async def twin(self: Twin, /, *arguments: P.args, **options: P.kwargs) -> T:
         bridge = self._bridge
+        _bind_callbacks(bridge, options)
         client = bridge.direct_client_for(method)
         if client is None:
             return await bridge.ask(partial(start, self, arguments, options), method)
@@ -141,6 +140,12 @@ def iterated(
 
     _copy_signature(twin, method, lambda value: AsyncIterator[value])  # type: ignore[valid-type]
     return twin
+
+
+def _bind_callbacks(bridge: Bridge, options: dict[str, Any]) -> None:
+    for name, value in options.items():
+        if name.startswith('on_') and callable(value):
+            options[name] = bridge.bind_to_loop(value)
 
 
 def _copy_signature(twin: Any, method: Callable[..., Any], returned: Callable[[Any], Any]) -> None:

@@ -1,4 +1,4 @@
-"""Immutable result types of the client, built from consensus_node's messages."""
+"""Immutable result types of the client. They need no ROS."""
 
 from __future__ import annotations
 
@@ -12,10 +12,6 @@ from swarm_consensus.core.decide.values.revisions import revision_choice
 from swarm_consensus.core.decide.values.types import Status, is_proposed
 from swarm_consensus.core.loop.values.answers import Answer, content
 from swarm_consensus.core.loop.values.client_errors import NoAnswerError
-from swarm_consensus.core.ros.convert import decision_from_message, stamp_to_ns
-from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.msg import Decision as DecisionMessage
-from swarm_consensus.srv import Read
 
 _DECISION_FIELDS = tuple(field.name for field in fields(types.Decision))
 
@@ -71,15 +67,6 @@ def with_stamp(decision: types.Decision, stamp_ns: int = 0) -> Decision:
     return Decision(**fields, stamp_ns=stamp_ns)
 
 
-def decision_from(message: DecisionMessage) -> Decision:
-    """
-    Return the decision in a message.
-
-    :raises ValueError: the level or status is unknown to this version.
-    """
-    return with_stamp(decision_from_message(message), stamp_to_ns(message.stamp))
-
-
 @content('decisions')
 @value
 class Reading:
@@ -124,20 +111,25 @@ class Reading:
         return self
 
 
-def reading_from(subject: str, response: Read.Response) -> Reading:
-    """
-    Convert a `Read` response to a `Reading`.
-
-    :raises ValueError: the level or status is unknown to this version.
-    """
-    decisions = tuple(map(decision_from, response.decisions))
-    return from_message(Reading, response, subject=subject, decisions=decisions)
-
-
 def reading_of(subject: str, stamped: StampedReading) -> Reading:
     """Convert a response of the local channel to a `Reading`."""
     decisions = tuple([with_stamp(each, stamped.stamp_ns) for each in stamped.response.decisions])
-    return from_message(Reading, stamped.response, subject=subject, decisions=decisions)
+    response = stamped.response
+    return Reading(
+        subject=subject,
+        status=response.status,
+        reason=response.reason,
+        applied_index=response.applied_index,
+        applied_digest=response.applied_digest,
+        decisions=decisions,
+        history_from=response.history_from,
+    )
+
+
+def awaited_decision(reading: Reading, revision_min: int) -> Decision | None:
+    """Return the decision of a read if `decide` would return it without waiting."""
+    decision = reading.decision if reading else None
+    return decision if decision and decision.revision >= revision_min else None
 
 
 @value

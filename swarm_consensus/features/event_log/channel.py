@@ -78,6 +78,7 @@ class ReadStart(IntEnum):
     TIME = 2
     END = 3
     CROSSING = 4
+    KEY = 5
 
 
 @value
@@ -91,6 +92,7 @@ class ReadRecordsRequest:
     time_ns: Annotated[int, Bounds(maximum=2**31 * 10**9 - 1)] = 0
     count_max: Uint32 = 0
     wait: float = 0.0
+    key: _Key = ''
 
     def validate(self) -> None:
         """Do nothing; the stream store validates reads from the channel and the service."""

@@ -10,12 +10,13 @@ from typing import Any
 from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.api.decision_messages import decision_from
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin, awaited
-from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
+from swarm_consensus.core.client.values import Decision, with_stamp
 from swarm_consensus.core.decide.values.types import Level, Status, no_answer
 from swarm_consensus.core.loop.values.answers import content
 from swarm_consensus.core.loop.values.client_errors import NoAnswerError

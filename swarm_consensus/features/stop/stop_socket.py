@@ -1,60 +1,28 @@
 """
 The stop socket, on which `swarm stop` reaches the robots of its host before it has loaded ROS.
 
-A robot binds a datagram socket in the abstract namespace of Linux, whose name holds its ROS domain
-and namespace. The name disappears with the process. A datagram is never answered: the command then
-calls the service with the same request id, and reports only that response.
-
-The socket must not reach a robot that the service would not. So both sides use it only with the
-middleware settings under which all processes of a host and a domain discover each other.
+A robot binds a datagram socket with a local address (core/client/channel/local_addresses.py). A
+datagram is never answered: the command then calls the service with the same request id, and reports
+only that response.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-import os
-from pathlib import Path
 import re
 import socket
 import threading
 import time
 
-from swarm_consensus.core.ros.processes.middleware import FASTDDS_PROFILES, OWN_PROFILE, ROS_DEFAULT
+from swarm_consensus.core.client.channel.local_addresses import find_addresses, new_address
 
 # A robot that was frozen must not stop the fleet long after the command has ended.
 LIFETIME_NS = 5_000_000_000
 
-_PREFIX = 'swarm_consensus/stop'
-_SOCKET_LIST = Path('/proc/net/unix')
-# A line of that list ends with the address: the domain, a random part and the namespace.
-_LISTED_ADDRESS = re.compile(rf' @({_PREFIX}/(\d+)/[0-9a-f]{{8}}(/[\w/]*))$', re.MULTILINE)
+_KIND = 'stop'
 # The expiry on the monotonic clock in ns, and the request id.
 _DATAGRAM = re.compile(rb'(\d{1,20}) ([!-~]{1,64})')
 _READ_BYTES = 128
-
-# The values of each variable, in lower case, that keep the processes of a host together.
-_PLAIN_VALUES = {
-    'RMW_IMPLEMENTATION': ('', ROS_DEFAULT),
-    'ROS_AUTOMATIC_DISCOVERY_RANGE': ('', 'localhost', 'subnet', 'system_default'),
-    'ROS_SECURITY_ENABLE': ('', 'false'),
-    'ROS_DISCOVERY_SERVER': ('',),
-    'ROS2_EASY_MODE': ('',),
-    'FASTDDS_ENVIRONMENT_FILE': ('',),
-    'FASTDDS_BUILTIN_TRANSPORTS': ('', 'default', 'udpv4'),
-}
-
-
-def has_plain_discovery() -> bool:
-    """Return whether this process is known to discover all others of its host and domain."""
-    if any(os.environ.get(name, '').lower() not in plain for name, plain in _PLAIN_VALUES.items()):
-        return False
-    # A user's profile may separate processes, for example by their ports.
-    profiles = [Path(path) for name in FASTDDS_PROFILES if (path := os.environ.get(name))]
-    try:
-        profiles += Path().glob('DEFAULT_FAST*_PROFILES.xml')
-        return all(OWN_PROFILE in profile.read_bytes() for profile in profiles)
-    except OSError:
-        return False
 
 
 def send_local_stops(domain_id: int | None, named: Collection[str], request_id: str) -> list[str]:
@@ -65,16 +33,11 @@ def send_local_stops(domain_id: int | None, named: Collection[str], request_id: 
     :param named: absolute namespaces of the robots; () for all.
     :returns: the namespaces to which it was sent. Whether they have stopped is unknown.
     """
-    if not has_plain_discovery() or not os.access(_SOCKET_LIST, os.R_OK):
-        return []
-    # Compared as text, since ROS reads `010` as 8.
-    wanted = (os.environ.get('ROS_DOMAIN_ID') or '0') if domain_id is None else str(domain_id)
-    listed = _LISTED_ADDRESS.findall(_SOCKET_LIST.read_text(encoding='ascii', errors='replace'))
     datagram = f'{time.monotonic_ns() + LIFETIME_NS} {request_id}'.encode()
     reached = {
         namespace
-        for address, domain, namespace in listed
-        if domain == wanted and (not named or namespace in named) and _send(datagram, address)
+        for address, namespace in find_addresses(_KIND, domain_id)
+        if (not named or namespace in named) and _send(datagram, address)
     }
     return sorted(reached)
 
@@ -108,7 +71,7 @@ class StopSocket:
         warn: Callable[[str], object],
         failed: Callable[[Exception], object],
     ) -> None:
-        self.address = f'{_PREFIX}/{domain_id}/{os.urandom(4).hex()}{namespace}'
+        self.address = new_address(_KIND, domain_id, namespace)
         self._on_stop = on_stop
         self._warn = warn
         self._failed = failed

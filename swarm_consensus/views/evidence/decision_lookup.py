@@ -19,7 +19,7 @@ from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import parse_estimates
 from swarm_consensus.core.decide.values.types import Level, Status
-from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
+from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, evidence_key
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
 from swarm_consensus.views.evidence.search import NotRecordedError, newest
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
@@ -137,6 +137,12 @@ async def _recorded(
     """Return a robot's record of a decision's evidence, and its time."""
     # Without a time, the question is about the present answer, which may have returned since.
     is_reached = _reached(line, takes_returns=line.returned or not key.time_ms)
+    if not key.time_ms:
+        last = await reader.newest_with_key(robot, 'evidence', evidence_key(line.subject))
+        # Otherwise a newer decision has followed, or an older release has written the record.
+        if last is not None and is_reached(last.value):
+            with suppress(NotRecordedError):
+                return _explaining(last, line)
     search = partial(_search, reader, robot, line, is_reached)
     if line.level == 'fused':
         # An answer whose confidence has only drifted has the record of an earlier revision.
@@ -159,6 +165,11 @@ async def _search(
     found = await newest(
         reader, robot, 'evidence', lambda x: x.time_s <= latest_s and is_reached(x.value), before_s
     )
+    return _explaining(found, line)
+
+
+def _explaining(found: LoggedRecord, line: DecisionLine) -> tuple[EvidenceRecord, float]:
+    """Return the evidence in a record and its time; raise if it is not that of a decision."""
     try:
         record = msgspec.convert(found.value, EvidenceRecord)
     except msgspec.ValidationError as error:

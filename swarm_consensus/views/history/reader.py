@@ -141,6 +141,11 @@ class EventLogReader:
             offset, _ = await self.seek(robot, stream, time_s)
         return await self._span(robot, stream, start, offset - count, offset)
 
+    async def newest_with_key(self, robot: str, stream: str, key: str) -> LoggedRecord | None:
+        """Return the newest recent record with a key; None if there is none, or it is invalid."""
+        page = await self.read(robot, stream, key=key, count_max=1)
+        return next(iter(_extended(_Block(0), page, page.end).records), None)
+
     async def around(self, robot: str, stream: str, time_s: float, count: int) -> RecordSpan:
         """Return about `count` records up to a time, and a few that follow it."""
         start = await self._start(robot, stream)

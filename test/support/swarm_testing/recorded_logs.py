@@ -15,7 +15,7 @@ Logs = dict[tuple[str, str], list[tuple[float, Any]]]
 
 def reader_of(logs: Logs) -> EventLogReader:
     async def read(
-        robot, stream, *, offset=0, since=None, new=False, crossing=None, count_max, timeout
+        robot, stream, *, offset=0, since=None, new=False, crossing=None, key='', count_max, timeout
     ):
         if (robot, stream) not in logs:
             return LogPage(Status.REFUSED, f"there is no stream '{stream}'")
@@ -25,6 +25,13 @@ def reader_of(logs: Logs) -> EventLogReader:
         ]
         if new or crossing is not None:
             offset = len(records)
+        elif key:
+            keyed = (
+                x.offset
+                for x in records
+                if isinstance(x.value, dict) and x.value.get('subject') == key
+            )
+            offset = max(keyed, default=len(records))
         elif since is not None:
             offset = sum(x.published_ns < since * 1e9 for x in records)
         page = records[offset : offset + count_max]

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from typing import TypeVar
 
 from rclpy.callback_groups import CallbackGroup
 from rclpy.task import Future
@@ -10,9 +12,10 @@ from rclpy.task import Future
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import TEXT_TOO_LONG, match_reason
+from swarm_consensus.core.client.api.decision_messages import decision_from, reading_from
 from swarm_consensus.core.client.api.measurements import MEASUREMENTS_DEPTH, measurement_message
 from swarm_consensus.core.client.attempts import Resend
-from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S, GoalCall, ShortcutGoalCall
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.decision_watch.selectors import (
     DecisionSelector,
@@ -27,8 +30,7 @@ from swarm_consensus.core.client.values import (
     Decision,
     Progress,
     Reading,
-    decision_from,
-    reading_from,
+    awaited_decision,
     reading_of,
     with_stamp,
 )
@@ -42,6 +44,8 @@ from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.msg import SwarmStatus
 from swarm_consensus.srv import Propose, Read
+
+T = TypeVar('T')
 
 
 class _ProposalFailover:
@@ -182,6 +186,18 @@ class DecisionMethods(ClientMethods):
             def feedback(message: Decide.Feedback) -> None:
                 report(from_message(Progress, message))
 
+        def read_locally(left_s: float) -> PollingFuture[Decision | None]:
+            return self._read(
+                subject,
+                1,
+                1,
+                False,
+                left_s,
+                lambda reading: awaited_decision(reading, revision_min),
+            )
+
+        # A read on the local channel costs a tenth of a goal.
+        is_local = bool(subject) and self._connection.has_channel(Read, 'read')
         return self._connection.send_goal(
             Decide,
             'decide',
@@ -191,6 +207,7 @@ class DecisionMethods(ClientMethods):
             rejected=lambda why: _no_answer(subject, Status.REFUSED, why),
             feedback=feedback,
             timeout=timeout,
+            call=partial(ShortcutGoalCall, read_locally) if is_local else GoalCall,
         )
 
     def read(
@@ -207,7 +224,7 @@ class DecisionMethods(ClientMethods):
         """
         if not subject:
             raise ValueError('the subject is empty; read_log() reads all subjects')
-        return self._read(subject, 1, 1000, linearizable, timeout)
+        return self._read(subject, 1, 1000, linearizable, timeout, lambda reading: reading)
 
     def read_log(
         self,
@@ -224,11 +241,17 @@ class DecisionMethods(ClientMethods):
             1.
         :returns: the `Reading`.
         """
-        return self._read('', from_index, count_max, linearizable, timeout)
+        return self._read('', from_index, count_max, linearizable, timeout, lambda reading: reading)
 
     def _read(
-        self, subject: str, from_index: int, count_max: int, linearizable: bool, timeout: float
-    ) -> PollingFuture[Reading]:
+        self,
+        subject: str,
+        from_index: int,
+        count_max: int,
+        linearizable: bool,
+        timeout: float,
+        finish: Callable[[Reading], T],
+    ) -> PollingFuture[T]:
         return self._connection.ask(
             Read,
             'read',
@@ -247,10 +270,12 @@ class DecisionMethods(ClientMethods):
                 timeout_ns=timeout_ns,
             ),
             measure=lambda _: [measure_text('the subject', subject, TEXT_CHARACTERS_MAX)],
-            result=lambda stamped: reading_of(subject, stamped),
-            convert=lambda response: reading_from(subject, response),
-            otherwise=lambda why: Reading(
-                subject, Status.UNKNOWN, why, applied_index=0, applied_digest='', decisions=()
+            result=lambda stamped: finish(reading_of(subject, stamped)),
+            convert=lambda response: finish(reading_from(subject, response)),
+            otherwise=lambda why: finish(
+                Reading(
+                    subject, Status.UNKNOWN, why, applied_index=0, applied_digest='', decisions=()
+                )
             ),
             timeout=timeout,
             retry=Resend.READ,
@@ -370,7 +395,7 @@ class AsyncioDecisionMethods(Twin):
 
     propose = service_twin(DecisionMethods.propose)
     measure = awaited(DecisionMethods.measure)
-    decide = awaited(DecisionMethods.decide)
+    decide = service_twin(DecisionMethods.decide)
     read = service_twin(DecisionMethods.read)
     read_log = service_twin(DecisionMethods.read_log)
     status = awaited(DecisionMethods.status)

@@ -94,12 +94,21 @@ class ChannelServer:
         self._listener.setblocking(False)
         self._poll = select.epoll()
         self._poll.register(self._listener, select.EPOLLIN)
+        self._offering: socket.socket | None = None
         self._lock = threading.RLock()
         self._clients: dict[int, _Client] = {}
         self._unflushed: set[_Client] = set()
         self._unsent_bytes = 0
         self._closing = threading.Event()
         self._thread = threading.Thread(target=self._run, name='channel', daemon=True)
+
+    def offer_at(self, address: str) -> None:
+        """Before `start`: give the offer to each connection to an address; may raise OSError."""
+        self._offering = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        self._offering.bind(f'\0{address}')
+        self._offering.listen()
+        self._offering.setblocking(False)
+        self._poll.register(self._offering, select.EPOLLIN)
 
     def start(self) -> None:
         """Start serving."""
@@ -115,6 +124,8 @@ class ChannelServer:
             for client in tuple(self._clients.values()):
                 self._remove(client)
         self._listener.close()
+        if self._offering is not None:
+            self._offering.close()
         self._poll.close()
 
     def respond(self, call: IncomingCall, kind: UnitKind, data: bytes) -> None:
@@ -189,7 +200,9 @@ class ChannelServer:
                 is_waiting = False
                 for descriptor, events in self._poll.poll(-1, CLIENTS_MAX + 1):
                     client = self._clients.get(descriptor)
-                    if client is None:
+                    if self._offering is not None and descriptor == self._offering.fileno():
+                        self._give_offer(self._offering)
+                    elif client is None:
                         is_waiting = True
                     elif client.closed or events & (select.EPOLLHUP | select.EPOLLERR):
                         self._remove(client)
@@ -203,6 +216,18 @@ class ChannelServer:
                     self._accept()
         except Exception as error:  # noqa: BLE001 -- a broken invariant: the node stops
             self._failed(error)
+
+    def _give_offer(self, listener: socket.socket) -> None:
+        try:
+            with listener.accept()[0] as connection:
+                flags = socket.MSG_DONTWAIT | socket.MSG_NOSIGNAL
+                connection.send(self.offer.to_text().encode(), flags)
+        except BrokenPipeError:
+            # The command has given up, and uses ROS.
+            return
+        except OSError as error:
+            if not self._closing.wait(_ACCEPT_PAUSE_S):
+                self._warn(f'the local channel cannot give its offer: {error}')
 
     def _accept(self) -> None:
         try:

@@ -17,6 +17,8 @@ from swarm_consensus.core.radio.wire.chunks import UnitAssembler, UnitKind, Unit
 from swarm_consensus.core.radio.wire.errors import MalformedError
 
 OFFER_TOPIC = 'local_channel'
+# The kind of the local address at which a robot also gives its offer.
+OFFER_KIND = 'offer'
 SECRET_BYTES = 16
 REQUEST_BYTES_MAX = 4 << 20
 # For the services whose `ChannelValues` allow large requests.

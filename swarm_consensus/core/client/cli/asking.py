@@ -143,6 +143,11 @@ def choose_robot(arguments: argparse.Namespace) -> bool:
     return is_chosen
 
 
+def print_chosen_robot(robot: str) -> None:
+    """Name the robot that a verb asks although the user has named none."""
+    print(f'asking {robot}; --robot chooses another', file=sys.stderr)
+
+
 def exit_code(answer: Any) -> int:
     """Return the exit code of an answer, and print the reason of a failure."""
     if answer.status.answered:
@@ -192,7 +197,7 @@ def ask(
 
     try:
         if choose_robot(arguments) and names_robot:
-            print(f'asking {arguments.robot}; --robot chooses another', file=sys.stderr)
+            print_chosen_robot(arguments.robot)
         code = asyncio.run(connect_and_ask())
     except (SwarmClientError, ValueError) as error:
         print(error, file=sys.stderr)

@@ -15,13 +15,14 @@ from rclpy.timer import Timer
 
 from swarm_consensus.core.base.backlog import Backlog
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.client.api.decision_messages import decision_from
 from swarm_consensus.core.client.calls import TICK_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.decision_watch.changes import is_proposed_value
 from swarm_consensus.core.client.decision_watch.selectors import DecisionSelector
 from swarm_consensus.core.client.decision_watch.watched_answers import WatchedAnswers, WatchStart
 from swarm_consensus.core.client.robot_topics import guarded
-from swarm_consensus.core.client.values import Decision, decision_from, with_stamp
+from swarm_consensus.core.client.values import Decision, with_stamp
 from swarm_consensus.core.client.watches import Perishable, Watch, matches
 from swarm_consensus.core.decide.answers.held_answers import AnswerSource, HeldAnswer
 from swarm_consensus.core.ros.answer_messages import ANSWERS_DEPTH, answers_from_message

@@ -14,16 +14,20 @@ import sys
 from threading import get_ident
 from typing import Any
 
+from rclpy.node import Node
+from rclpy.utilities import get_rmw_implementation_identifier
 from std_msgs.msg import String
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX, TIMEOUT_S_MAX, CallStatus, duration_ns
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.client.channel.endpoint import ChannelEndpoint, channel_endpoints
+from swarm_consensus.core.client.channel.local_addresses import has_plain_discovery, new_address
 from swarm_consensus.core.client.channel.server import ChannelServer, IncomingCall
-from swarm_consensus.core.client.channel.wire import OFFER_TOPIC
+from swarm_consensus.core.client.channel.wire import OFFER_KIND, OFFER_TOPIC
 from swarm_consensus.core.radio.wire.chunks import UnitKind, end_unit
 from swarm_consensus.core.radio.wire.errors import EncodeError, MalformedError
 from swarm_consensus.core.ros.node.node_part import PartContext
+from swarm_consensus.core.ros.processes.middleware import ROS_DEFAULT
 from swarm_consensus.core.ros.qos import latched_qos
 
 _TIMEOUT_NS_MAX = duration_ns(TIMEOUT_S_MAX)
@@ -33,6 +37,15 @@ def is_offered(values: Mapping[str, Any]) -> bool:
     """Return whether to offer the channel. It would bypass the permissions of DDS Security."""
     secured = os.environ.get('ROS_SECURITY_ENABLE', '').lower() == 'true'
     return bool(values['local_channel']) and sys.platform == 'linux' and not secured
+
+
+def is_found_locally(node: Node, service: str) -> bool:
+    """Return whether any command on this host would reach a service, by its usual name."""
+    return (
+        get_rmw_implementation_identifier() == ROS_DEFAULT
+        and has_plain_discovery()
+        and node.resolve_service_name(service) == f'{node.get_namespace().rstrip("/")}/{service}'
+    )
 
 
 class LocalChannel:
@@ -70,6 +83,14 @@ class LocalChannel:
         except OSError as error:
             self._warn(f'there is no local channel, so clients use the services: {error}')
             return
+        if is_found_locally(self._node, 'read'):
+            domain_id = self._node.context.get_domain_id()
+            try:
+                self._server.offer_at(
+                    new_address(OFFER_KIND, domain_id, self._node.get_namespace())
+                )
+            except OSError as error:
+                self._warn(f'commands will find this robot only through ROS: {error}')
         self._server.start()
         self._publisher.publish(String(data=self._server.offer.to_text()))
 

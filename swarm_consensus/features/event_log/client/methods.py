@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 from rclpy.serialization import serialize_message
 
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
@@ -240,6 +241,7 @@ class EventLog(ClientMethods):
         since: float | None = None,
         new: bool = False,
         crossing: float | None = None,
+        key: str = '',
         count_max: int = 1000,
         wait: float = 0.0,
         timeout: float = 5.0,
@@ -249,11 +251,15 @@ class EventLog(ClientMethods):
 
         :param crossing: start with the first record after `offset` that was written on the other
             side of this time, s since 1970. After a wrong clock, times are not in order.
+        :param key: start with the newest record that has this key, if it is among the last 50,000
+            records; otherwise at the end.
         :param count_max: maximum number of records, up to 10000; a page is also limited to 1 MB.
         :param wait: time to wait for a record if none is available, s.
         :returns: the `LogPage`.
         """
         request = _read_request(stream, offset, since, new, count_max, wait, crossing)
+        if key:
+            request = replace(request, begin=ReadStart.KEY, key=checked_text(key))
         return self._read(
             request, _page_from, lambda why: LogPage(Status.UNKNOWN, why), timeout + wait
         )

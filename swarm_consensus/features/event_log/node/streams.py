@@ -390,6 +390,7 @@ def _begin(request: ReadRecordsRequest) -> Callable[[Stream], int] | None:
         ReadStart.OFFSET: lambda _: request.offset,
         ReadStart.TIME: lambda stream: stream.find(request.time_ns),
         ReadStart.CROSSING: lambda stream: stream.find_crossing(request.offset, request.time_ns),
+        ReadStart.KEY: lambda stream: stream.find_key(request.key),
         ReadStart.END: lambda stream: stream.end,
     }
     return starts.get(request.begin)

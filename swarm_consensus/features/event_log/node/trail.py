@@ -18,6 +18,7 @@ from swarm_consensus.features.event_log.protocol.evidence import (
     MeasuredNumber,
     PolicyRecord,
     VoteRecord,
+    evidence_key,
 )
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 
@@ -73,7 +74,8 @@ def evidence_append(
         if decision.voters
         else max(0, len(config.robots) - decision.robots),
     )
-    return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
+    key = evidence_key(decision.subject)
+    return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, key, time_ns),))
 
 
 def _measurement(vote: Vote, quantities: tuple[Quantity, ...]) -> VoteRecord:

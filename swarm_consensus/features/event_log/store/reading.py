@@ -26,6 +26,7 @@ from swarm_consensus.features.event_log.protocol.records import (
 )
 from swarm_consensus.features.event_log.protocol.segments import Contents, FormatError, Gap, Origin
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, StreamError
+from swarm_consensus.features.event_log.store.key_index import KeyIndex
 
 # Most origins are much smaller; with many long producer names, the whole file is read.
 _ORIGIN_BYTES = 1 << 17
@@ -72,6 +73,7 @@ class StreamReader:
     def __init__(self, files: Files) -> None:
         self._files = files
         self._contents: OrderedDict[str, Contents] = OrderedDict()
+        self._keys = KeyIndex()
         try:
             found = [(name, segments.first_of(name)) for name in files.names()]
             self._segments = [
@@ -185,6 +187,14 @@ class StreamReader:
         for record in self.read(offset, 1).records:
             return self._search(record.offset, time_ns, is_later=record.time_ns < time_ns)
         return self.end
+
+    def find_key(self, key: str) -> int:
+        """
+        Return the offset of the newest recent record with a key, or else `end`.
+
+        :raises StreamError: a file cannot be read now.
+        """
+        return self._keys.find(key, self.read, self.start, self.end)
 
     def _search(self, offset: int, time_ns: int, *, is_later: bool) -> int:
         """Return the first offset from one on that was written from a time on, or before it."""

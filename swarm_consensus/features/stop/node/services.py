@@ -11,15 +11,13 @@ from functools import partial
 from typing import ClassVar
 
 from rclpy.clock import Clock, ClockType
-from rclpy.utilities import get_rmw_implementation_identifier
 from std_msgs.msg import Bool, String
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.ros.convert import refuse
-from swarm_consensus.core.ros.node.local_channel import is_offered
+from swarm_consensus.core.ros.node.local_channel import is_found_locally, is_offered
 from swarm_consensus.core.ros.node.node_part import NodePart, PartContext
-from swarm_consensus.core.ros.processes.middleware import ROS_DEFAULT
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.stop.messages import (
@@ -32,7 +30,7 @@ from swarm_consensus.features.stop.messages import (
 )
 from swarm_consensus.features.stop.protocol.button import PRESSED, StopButton
 from swarm_consensus.features.stop.protocol.messages import PERSON, Motion, parse_stop
-from swarm_consensus.features.stop.stop_socket import StopSocket, has_plain_discovery
+from swarm_consensus.features.stop.stop_socket import StopSocket
 from swarm_consensus.msg import GateState, RobotMotion, StopState
 from swarm_consensus.srv import ReleaseStop, Stop
 
@@ -130,13 +128,7 @@ class StopServices(NodePart):
 
     def _offers_socket(self) -> bool:
         """Return whether `swarm stop` on this host could also call the service."""
-        service = f'{self._node.get_namespace().rstrip("/")}/stop'
-        return (
-            is_offered(self._context.values)
-            and get_rmw_implementation_identifier() == ROS_DEFAULT
-            and has_plain_discovery()
-            and self._node.resolve_service_name('stop') == service
-        )
+        return is_offered(self._context.values) and is_found_locally(self._node, 'stop')
 
     def _open_socket(self) -> None:
         try:

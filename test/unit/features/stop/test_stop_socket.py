@@ -13,6 +13,7 @@ import pytest
 from swarm_testing.commands import swarm
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.client.channel import local_addresses
 from swarm_consensus.core.ros.processes import middleware
 from swarm_consensus.features.stop import stop_socket
 from swarm_consensus.features.stop.cli import all_robots
@@ -44,7 +45,7 @@ main(['stop', '--robot', 'r1'])
 
 @pytest.fixture(autouse=True)
 def plain_environment(monkeypatch, tmp_path):
-    for name in (*stop_socket._PLAIN_VALUES, *middleware.FASTDDS_PROFILES):
+    for name in (*local_addresses._PLAIN_VALUES, *middleware.FASTDDS_PROFILES):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     monkeypatch.setenv('ROS_DOMAIN_ID', str(DOMAIN))

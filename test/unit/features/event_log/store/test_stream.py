@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from io import BytesIO
 import json
+from random import Random
 from typing import Any
 
 from mcap.reader import make_reader
@@ -25,6 +26,7 @@ from swarm_consensus.features.event_log.protocol.records import (
     RecordAppend,
 )
 from swarm_consensus.features.event_log.settings import StreamSettings
+from swarm_consensus.features.event_log.store import key_index
 from swarm_consensus.features.event_log.store.age_clock import HOLD_NS, AgeClock
 from swarm_consensus.features.event_log.store.errors import NoSuchOffsetError, RefusedError
 from swarm_consensus.features.event_log.store.reading import StreamReader
@@ -257,6 +259,25 @@ def test_each_crossing_of_a_time_is_found_after_a_wrong_clock(
         assert again.find(35 * SECOND) == 1
         found = [again.find_crossing(offset, 35 * SECOND) for offset in (0, 1, 2, 4, 5, 7, 10)]
         assert found == [1, 2, 4, 5, 7, 10, 10]
+
+
+def test_newest_record_of_a_key_is_found_while_the_stream_grows_and_expires(
+    disk: FragileFolder, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(key_index, 'PAGE_RECORDS', 7)
+    monkeypatch.setattr(key_index, 'RECORDS_MAX', 60)
+    stream = opened(disk, bytes_max=24_000)
+    random = Random(1)
+    newest: dict[str, int] = {}
+    for _ in range(600):
+        key = str(int(random.expovariate(0.03)))
+        newest[key] = stream.end
+        add(stream, 'x' * random.choice([1, 900]), key=key)
+        if random.random() < 0.3:
+            key = str(random.randrange(60))
+            is_kept = newest.get(key, -1) >= max(stream.start, stream.end - 60)
+            assert stream.find_key(key) == (newest[key] if is_kept else stream.end)
+    assert stream.start > 0
 
 
 @pytest.mark.parametrize('wrong_s', [1, 10**6])
