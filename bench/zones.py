@@ -36,7 +36,8 @@ from scipy.linalg import rq
 from bench.rows import row
 from swarm_consensus.core.base.geometry.rigid import Floats, Transform
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, zone_belief
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen
+from swarm_consensus.core.decide.beliefs.zone_beliefs import zone_belief
 from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, encode_cells
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.inference.places.camera import Camera, CameraCalibration

@@ -17,9 +17,9 @@ import zlib
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.geometry.types import Point3
 from swarm_consensus.core.decide.values.zones import ZONE_FRAME
+from swarm_consensus.views.answer_text import INTERVAL
 from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.marker_values import Marker, MarkerColor, Shape
-from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.places import places
 from swarm_consensus.views.right_of_way import RightOfWayView, route_words
 from swarm_consensus.views.text import headline, plain

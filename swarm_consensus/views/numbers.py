@@ -6,11 +6,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import combinations
 import math
 
-from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import (
-    COVERAGE,
     NumberEstimate,
     Quantity,
     measurement_problem,
@@ -19,8 +17,6 @@ from swarm_consensus.core.decide.values.estimates import (
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber, measurement_text
 from swarm_consensus.views.values import BeliefRow, RobotDecision
 
-# Takes the place of the confidence of a label.
-INTERVAL = f'{format_confidence_percent(COVERAGE)} interval'
 NUMBERS_MAX = 16
 # Two measurements conflict beyond this many deviations of their difference. Views refresh often,
 # so a lower limit would mark sound sensors now and then.

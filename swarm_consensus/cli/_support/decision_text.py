@@ -11,11 +11,11 @@ from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.client.cli.printing import escaped, print_json
 from swarm_consensus.core.client.decision_watch.changes import is_proposed_value
-from swarm_consensus.views.evidence.explanation import Explanation, age_text
-from swarm_consensus.views.numbers import INTERVAL
+from swarm_consensus.views.answer_text import INTERVAL, age_text
 
 if TYPE_CHECKING:
     from swarm_consensus.client import Decision
+    from swarm_consensus.views.evidence.explanation import Explanation
 
 
 def print_decision(

@@ -14,7 +14,8 @@ from __future__ import annotations
 from functools import lru_cache
 import struct
 
-from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, BeliefUnreadable, zone_belief
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, BeliefUnreadable
+from swarm_consensus.core.decide.beliefs.zone_beliefs import zone_belief
 from swarm_consensus.core.decide.policy.policy import Policies
 from swarm_consensus.core.decide.values.estimates import measurement_row
 from swarm_consensus.core.loop.values.events import FrameArrived, FrameUnreadable

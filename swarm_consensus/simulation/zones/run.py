@@ -13,7 +13,7 @@ from swarm_consensus.core.base.geometry.rigid import Floats
 from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decide.beliefs.messages import zone_belief
+from swarm_consensus.core.decide.beliefs.zone_beliefs import zone_belief
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.inference.zones.camera import ZoneCamera

@@ -19,7 +19,8 @@ from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import parse_estimates
 from swarm_consensus.core.decide.values.types import Level, Status
-from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, evidence_key
+from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
+from swarm_consensus.features.event_log.protocol.records import as_key
 from swarm_consensus.views.evidence.ids import DecisionId, decision_id
 from swarm_consensus.views.evidence.search import NotRecordedError, newest
 from swarm_consensus.views.history.reader import EventLogError, EventLogReader, LoggedRecord
@@ -138,7 +139,7 @@ async def _recorded(
     # Without a time, the question is about the present answer, which may have returned since.
     is_reached = _reached(line, takes_returns=line.returned or not key.time_ms)
     if not key.time_ms:
-        last = await reader.newest_with_key(robot, 'evidence', evidence_key(line.subject))
+        last = await reader.newest_with_key(robot, 'evidence', as_key(line.subject))
         # Otherwise a newer decision has followed, or an older release has written the record.
         if last is not None and is_reached(last.value):
             with suppress(NotRecordedError):

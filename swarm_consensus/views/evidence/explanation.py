@@ -8,6 +8,7 @@ import math
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol.evidence import MeasuredNumber
+from swarm_consensus.views.answer_text import age_text
 from swarm_consensus.views.values import RobotDecision
 
 NAMED_MAX = 3
@@ -100,16 +101,6 @@ class Explanation:
     settled: bool = False
     origin: RecordOrigin | None = None
     unanswered: str = ''
-
-
-def age_text(age_s: float | None) -> str:
-    """Return the age of evidence, rounded up so that it never looks younger."""
-    if age_s is None or not 0.0 <= age_s < math.inf:
-        return 'of unknown age'
-    for unit, unit_s in (('h', 3600), ('min', 60)):
-        if age_s > 2 * unit_s:
-            return f'{math.ceil(age_s / unit_s)} {unit} old'
-    return f'{math.ceil(age_s) if age_s > 10 else math.ceil(10 * age_s) / 10:g} s old'
 
 
 def support_text(answer: RobotDecision | None) -> str:

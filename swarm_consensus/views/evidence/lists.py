@@ -6,10 +6,10 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
+from swarm_consensus.views.answer_text import INTERVAL
 from swarm_consensus.views.evidence.doubts import answer_doubts
 from swarm_consensus.views.evidence.explanation import names_text, support_text
 from swarm_consensus.views.evidence.ids import answer_id, decision_id
-from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.timelines import spans_in_window
 from swarm_consensus.views.values import (
     DecisionLine,

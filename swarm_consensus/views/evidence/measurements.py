@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from swarm_consensus.core.decide.fusion.number_fusion import OUTLIER_DEVIATIONS
 from swarm_consensus.core.decide.values.estimates import NumberEstimate, Quantity, quantities_at
 from swarm_consensus.features.event_log.protocol.evidence import VoteRecord, measurement_text
+from swarm_consensus.views.answer_text import INTERVAL
 from swarm_consensus.views.evidence.explanation import (
     PolicyCheck,
     Stance,
@@ -14,7 +15,6 @@ from swarm_consensus.views.evidence.explanation import (
     names_text,
     robots_text,
 )
-from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.values import DecisionLine
 
 NUMBER_FUSIONS = {

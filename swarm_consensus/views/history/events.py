@@ -13,6 +13,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import parse_estimates
 from swarm_consensus.core.decide.values.types import Level, Status
 from swarm_consensus.features.fleet.work_record.entries import RELEASE_STOP, AnyEntry, ControlEntry
+from swarm_consensus.views.answer_text import INTERVAL
 from swarm_consensus.views.evidence.ids import DecisionId
 from swarm_consensus.views.history.reader import WRITE_DELAY_S, EventLogError, EventLogReader
 from swarm_consensus.views.history.records import (
@@ -30,7 +31,6 @@ from swarm_consensus.views.history.records import (
     validated,
 )
 from swarm_consensus.views.history.sources import HistoryNote, HistorySource
-from swarm_consensus.views.numbers import INTERVAL
 
 PAGE_EVENTS = 50
 # Records of each stream that one page examines, however few of them match.

@@ -14,10 +14,10 @@ from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.decide.beliefs.belief_health import listed
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
+from swarm_consensus.views.answer_text import INTERVAL
 from swarm_consensus.views.detectors import DetectorRow, DetectorState
 from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
-from swarm_consensus.views.numbers import INTERVAL
 from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.text import budget, network, plain, sight, styled
 from swarm_consensus.views.values import (

@@ -30,7 +30,7 @@ subjects:
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
 WITHOUT_ROS = """\
 import sys
-sys.modules['rclpy'] = None
+sys.modules['rclpy'] = sys.modules['numpy'] = None
 from swarm_consensus.cli.main import main
 sys.exit(main())
 """

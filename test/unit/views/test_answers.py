@@ -7,8 +7,8 @@ from swarm_testing.expiries import expiry_of, return_of, supported
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Level
+from swarm_consensus.views.answer_text import age_text
 from swarm_consensus.views.decision_log import DecisionLog
-from swarm_consensus.views.evidence.explanation import age_text
 from swarm_consensus.views.subjects import SUBJECTS_MAX, SubjectViews
 
 HEARD = ('r1', 'r2')

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Decision, RoundView, Status
-from swarm_consensus.core.decide.values.zones import PRESENCE_LABELS, seen_log_likelihood
 from swarm_consensus.core.loop.values.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.core.radio.wire.hashes import zone_hash
 
 
 @value
@@ -57,12 +54,6 @@ class BeliefSeen(FeatureInput):
     log_likelihood: tuple[float, ...]
     age_ns: int
     cells: bytes = b''
-
-
-def zone_belief(subject: str, zone: Sequence[float], cells: bytes, age_ns: int) -> BeliefSeen:
-    """Return the belief of a camera on the cells of a zone."""
-    labels_hash = zone_hash(PRESENCE_LABELS, zone)
-    return BeliefSeen(subject, labels_hash, seen_log_likelihood(cells), age_ns, cells)
 
 
 @value

@@ -23,7 +23,6 @@ from swarm_consensus.core.decide.values.estimates import (
 )
 from swarm_consensus.core.decide.values.rule_names import ANY, NUMBER_RULES
 from swarm_consensus.core.decide.values.types import Gossip, Level
-from swarm_consensus.core.decide.values.zones import zone_grid
 
 # Size of the policy cache; larger than the number of concurrently open subjects.
 CACHE_SIZE_MAX = 2048
@@ -99,7 +98,7 @@ class Policy:
     @property
     def cells(self) -> int:
         """Return the number of cells of the subject's zone; 0 if it has none."""
-        return zone_grid(self.zone).cells if self.zone else 0
+        return _zone_cells(self.zone) if self.zone else 0
 
     def is_same_answer(self, choice: str, other: str) -> bool:
         """Return whether two choices are the same label, or numbers within the tolerance."""
@@ -232,7 +231,7 @@ def zone_problem(zone: Sequence[float], *, level: Level, fusion: str, gossip: Go
     if not zone:
         return ''
     try:
-        zone_grid(tuple(zone))
+        _zone_cells(tuple(zone))
     except ValueError as error:
         return f'zone {error}'
     if fusion != ANY:
@@ -259,3 +258,11 @@ def evidence_age_limit_ns(age_max_ns: int, expires_after_ns: int, gossip: Gossip
     # Sums tell only that their beliefs are unexpired, so these must expire before the decision.
     lifetime_ns = expires_after_ns // (2 if gossip is Gossip.AVERAGING else 1)
     return min(filter(None, (age_max_ns, lifetime_ns)), default=0)
+
+
+def _zone_cells(zone: tuple[float, ...]) -> int:
+    """Return the number of a zone's cells; raise ValueError if it is invalid."""
+    # Commands that only need the settings must not wait for numpy.
+    from swarm_consensus.core.decide.values.zones import zone_grid
+
+    return zone_grid(zone).cells

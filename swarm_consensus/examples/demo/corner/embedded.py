@@ -13,7 +13,7 @@ import numpy as np
 
 from swarm_consensus.core.base.geometry.uncertainty import MOVING_DEVIATIONS
 from swarm_consensus.core.decide.answers.present_answers import AnswersRepeated
-from swarm_consensus.core.decide.beliefs.messages import zone_belief
+from swarm_consensus.core.decide.beliefs.zone_beliefs import zone_belief
 from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm

@@ -18,9 +18,13 @@ from swarm_consensus.features.event_log.protocol.evidence import (
     MeasuredNumber,
     PolicyRecord,
     VoteRecord,
-    evidence_key,
 )
-from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
+from swarm_consensus.features.event_log.protocol.records import (
+    Channel,
+    NewRecord,
+    RecordAppend,
+    as_key,
+)
 
 EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')
@@ -74,7 +78,7 @@ def evidence_append(
         if decision.voters
         else max(0, len(config.robots) - decision.robots),
     )
-    key = evidence_key(decision.subject)
+    key = as_key(decision.subject)
     return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, key, time_ns),))
 
 

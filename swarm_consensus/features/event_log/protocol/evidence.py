@@ -8,7 +8,6 @@ import math
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.estimates import Quantity
 from swarm_consensus.core.decide.values.types import Gossip, Level, Status
-from swarm_consensus.features.event_log.protocol.records import KEY_BYTES_MAX
 
 # An object is recorded again when its probability has changed by this much.
 PROBABILITY_STEP = 0.05
@@ -92,8 +91,3 @@ class EvidenceRecord:
     missing_count: int = 0
     summarized: bool = False
     returned: bool = False
-
-
-def evidence_key(subject: str) -> str:
-    """Return the key of a subject's records. Very long subjects may share one."""
-    return subject.encode()[:KEY_BYTES_MAX].decode(errors='ignore')

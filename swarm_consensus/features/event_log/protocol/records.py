@@ -85,6 +85,11 @@ def unpack(
         at += size
 
 
+def as_key(text: str) -> str:
+    """Return as much of a text as a key can hold."""
+    return text.encode()[:KEY_BYTES_MAX].decode(errors='ignore')
+
+
 def sizes_and_keys(records: Sequence[NewRecord]) -> Iterable[tuple[int, str]]:
     """Return the data size and the key of each record, without unpacking the data."""
     if isinstance(records, PackedRecords):

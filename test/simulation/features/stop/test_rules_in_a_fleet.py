@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from swarm_testing.depot import Depot
 
-from swarm_consensus.core.decide.beliefs.messages import zone_belief
+from swarm_consensus.core.decide.beliefs.zone_beliefs import zone_belief
 from swarm_consensus.core.decide.values.zones import encode_cells, zone_grid
 from swarm_consensus.features.fleet.tasks.protocol.operations import ReportKind
 

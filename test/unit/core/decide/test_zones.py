@@ -6,8 +6,9 @@ import numpy as np
 import pytest
 
 from swarm_consensus.core.base.geometry.polygons import depth_inside
-from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionMade, zone_belief
+from swarm_consensus.core.decide.beliefs.messages import BeliefSeen, DecisionMade
 from swarm_consensus.core.decide.beliefs.robot_cameras import shared_subjects
+from swarm_consensus.core.decide.beliefs.zone_beliefs import zone_belief
 from swarm_consensus.core.decide.fusion.zone_fusion import fuse_zone
 from swarm_consensus.core.decide.policy.settings import SubjectSettings
 from swarm_consensus.core.decide.values.zones import (
