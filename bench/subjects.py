@@ -79,6 +79,10 @@ async def _measure(directory: Path, robot_pid: int) -> list[dict[str, Any]]:
             for operations in (_calls(client) | _requests(http), _verbs()):
                 times_ms = {name: await clock.cost_ms(each) for name, each in operations.items()}
                 found += _rows_of(size, times_ms)
+            begun_s = time.monotonic()
+            await anext(client.decisions(f'sign/{size // 2}'))
+            wait_ms = 1e3 * (time.monotonic() - begun_s)
+            found.append(row(f'{size:,} subjects: wait for the first of a watch', wait_ms, 'ms'))
     return found
 
 

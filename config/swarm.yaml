@@ -932,6 +932,13 @@ inference:
   # Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit. Between 0 and
   # 10000 Hz. Can be changed while the node runs.
   #rate_max: 30.0
+  # Inference rate while the image does not change. In swarm.yaml, the default is higher for a
+  # subject whose evidence lasts less than 3 s. Between 0.01 and 10000 Hz. Can be changed while the
+  # node runs.
+  #rate_min: 2.0
+  # Part of the computer's CPU time that the models of a robot may use together. 1: no limit.
+  # Between 0.01 and 1. Can be changed while the node runs.
+  #cpu_share: 0.2
   # For images that are dark, covered, saturated, garbled or frozen. `drop`: there is a finding, and
   # they give no beliefs or detections. `report`: they give them, but search no floor and give no
   # belief `absent` on a subject with `detect`. `ignore`: no check, also of a shared topic, as for a

@@ -44,6 +44,8 @@ class LocalRobot:
             directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix='swarm_')))
             # Images that wait for a slow detector must not be reported as missing.
             detector = {'task': 'detection', 'model': str(self._model), 'input_timeout': 0.0}
+            # This computer is no robot, and its user waits for the video.
+            detector['cpu_share'] = 1.0
             settings = {
                 'swarm': self.name,
                 'robots': [self.name],

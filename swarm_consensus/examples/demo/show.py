@@ -145,6 +145,7 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
                 'subject_from': 'frame_id',
                 **classifier,
                 'rate_max': 100.0,
+                'cpu_share': 1.0,
             }
         ],
         'subjects': {

@@ -39,6 +39,9 @@ def small_copy(pixels: Pixels, placement: Placement) -> NDArray[Any]:
     wanted = top + (np.arange(2 * rows) + 0.5) * (bottom - top) / (2 * rows)
     region = pixels.rows(wanted.astype(np.intp))[:, left : max(right, left + 1)]
     samples = cv2.resize(region, (2 * columns, 2 * rows), interpolation=cv2.INTER_NEAREST)
+    if samples.ndim == 3:
+        # An alpha channel would count as contrast.
+        samples = samples[..., : pixels.geometry.color.channels]
     if samples.dtype.kind == 'f':
         samples = np.nan_to_num(samples, nan=0.0, posinf=0.0, neginf=0.0)
     cells: NDArray[Any] = cv2.resize(samples, (columns, rows), interpolation=cv2.INTER_AREA)

@@ -468,8 +468,12 @@ class InferenceNode(ManagedNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run inference_node; returns the exit code."""
-    lower_priority()
-    return node_main(InferenceNode, 'inference_node', __doc__, INFERENCE_PARAMETERS, arguments)
+
+    def build() -> InferenceNode:
+        lower_priority()
+        return InferenceNode()
+
+    return node_main(build, 'inference_node', __doc__, INFERENCE_PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

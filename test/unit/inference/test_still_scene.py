@@ -11,7 +11,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.inference.images.changes import ReferenceImage, small_copy
 from swarm_consensus.inference.images.placement import Placement
 from swarm_consensus.inference.node.cpu.still_scene import SETTLING_S, StillScene
-from swarm_consensus.inference.pixels import pixels_of
+from swarm_consensus.inference.pixels import pixels_of, view_pixels
 from swarm_consensus.inference.spec import Color
 from swarm_consensus.inference.subjects.presence import PresenceFilter
 
@@ -49,6 +49,31 @@ def test_light_that_changes_only_its_colour_is_a_change():
     red[100:112, 100:112] = (200, 0, 0)
     green[100:112, 100:112] = (0, 102, 0)
     assert differ(red, green)
+
+
+@pytest.mark.parametrize(
+    ('encoding', 'items'), [('rgba8', 4), ('mono8', 1), ('yuyv', 2), ('bayer_rggb8', 1)]
+)
+def test_change_in_a_dark_image_is_found_in_each_encoding(encoding, items):
+    def cells_of(image):
+        stored = np.full((480, 640, items), 255 if items == 4 else 128, np.uint8)
+        stored[..., : 3 if items == 4 else 1] = image[..., :1]
+        pixels = view_pixels(
+            stored.tobytes(),
+            encoding=encoding,
+            height=480,
+            width=640,
+            step=640 * items,
+            is_bigendian=False,
+            pixels_max=10**6,
+        )
+        return small_copy(pixels, WHOLE)
+
+    reference = ReferenceImage(cells_of(room(0.3)))
+    later = room(0.3, seed=1)
+    assert not reference.differs_from(cells_of(later))
+    later[201:221, 301:309] -= 15
+    assert reference.differs_from(cells_of(later))
 
 
 def test_only_the_region_of_the_model_counts_and_at_its_resolution():

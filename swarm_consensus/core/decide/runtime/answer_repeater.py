@@ -20,9 +20,13 @@ from swarm_consensus.core.decide.answers.present_answers import (
     RepeatAnswers,
     time_left_ns,
 )
-from swarm_consensus.core.decide.beliefs.messages import DecisionMade, DecisionRepeated
+from swarm_consensus.core.decide.beliefs.messages import (
+    DecisionMade,
+    DecisionReadResponse,
+    DecisionRepeated,
+)
 from swarm_consensus.core.decide.values.timers import SubjectTimers
-from swarm_consensus.core.decide.values.types import Decision, Level, Status
+from swarm_consensus.core.decide.values.types import Decision, Level, Status, is_proposed
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
@@ -34,6 +38,8 @@ ANSWERS_MAX = 100
 VALUE_BYTES_PER_TURN = 8_192
 # The time between two turns while a new subscriber still lacks answers.
 CATCH_UP_PERIOD_NS = 50 * MILLISECOND
+# While a catch-up takes several turns, each also has the answers of this many recent reads.
+READ_SUBJECTS_MAX = 10
 # The subscribers are gone if no request arrives for this long; a fast simulation stretches periods.
 LISTENING_NS = 60 * SECOND
 # After a boot, a robot that finds no leader for this long tells what its own log holds.
@@ -88,6 +94,8 @@ class AnswerRepeater(Feature):
         # The answers that a new subscriber still lacks, and the time of their next turn.
         self._lacking_count = 0
         self._catch_up_ns = 0
+        # A watch begins with a read of its subject.
+        self._read_subjects: deque[str] = deque(maxlen=READ_SUBJECTS_MAX)
 
     def handle(self, request: RepeatAnswers, now_ns: int, outputs: list[Output]) -> None:
         """Note that a repeat is due at the end of this step."""
@@ -109,6 +117,11 @@ class AnswerRepeater(Feature):
 
     def tell(self, now_ns: int, outputs: list[Output]) -> None:
         """Add the answers that are due to the outputs of a step, whose ages refer to `now_ns`."""
+        for output in outputs:
+            if type(output) is DecisionReadResponse and len(output.decisions) == 1:
+                subject = output.decisions[0].subject
+                if subject not in self._read_subjects:
+                    self._read_subjects.append(subject)
         if self._listening_until_ns is None:
             return
         if now_ns > self._listening_until_ns and not self._is_turn_due:
@@ -169,7 +182,16 @@ class AnswerRepeater(Feature):
                     yield answer
         if self._is_turn_due or (self._lacking_count and now_ns >= self._catch_up_ns):
             self._catch_up_ns = now_ns + CATCH_UP_PERIOD_NS
+            if self._lacking_count > ANSWERS_MAX:
+                yield from self._recently_read(now_ns)
             yield from self._take_turn_of_all(now_ns)
+
+    def _recently_read(self, now_ns: int) -> Iterator[PresentAnswer]:
+        for subject in self._read_subjects:
+            answer = self._repeat(subject, now_ns)
+            # A proposed value may be large, and its watch has it from the read.
+            if answer and not is_proposed(answer.decision):
+                yield answer
 
     def _take_turn_of_all(self, now_ns: int) -> Iterator[PresentAnswer]:
         debt_bytes = 0 if self._lacking_count else min(0, self._value_bytes_left)

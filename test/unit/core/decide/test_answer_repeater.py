@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from swarm_testing.deciding_swarm import DecidingSwarm
 from swarm_testing.watched_door import Site, door
 
 from swarm_consensus.core.base.units import SECOND
@@ -12,6 +13,7 @@ from swarm_consensus.core.decide.answers.present_answers import (
     AnswersRepeated,
     RepeatAnswers,
 )
+from swarm_consensus.core.decide.beliefs.messages import DecisionReadRequest, DecisionReadResponse
 from swarm_consensus.core.decide.runtime import answer_repeater
 
 levels = pytest.mark.parametrize('level', ['fused', 'agreed', 'committed'])
@@ -153,3 +155,14 @@ def test_large_values_are_repeated_at_a_bounded_rate():
     site.run(20)
     repeated = sum(len(one.decision.value) for each in program.repeats for one in each.answers)
     assert 0 < repeated <= 41 * answer_repeater.VALUE_BYTES_PER_TURN + 4_000
+
+
+def test_new_watch_gets_its_subject_in_the_first_turn(monkeypatch):
+    monkeypatch.setattr(answer_repeater, 'ANSWERS_MAX', 3)
+    swarm = DecidingSwarm(robots=1)
+    for number in range(20):
+        swarm.see(f'sign/{number:02}')
+    swarm.run(0.2)
+    swarm.ask(DecisionReadRequest(1, 'sign/12', 1, 1, False, SECOND), DecisionReadResponse)
+    first = swarm.ask(RepeatAnswers(has_new_subscriber=True), AnswersRepeated)
+    assert first.answers[0].decision.subject == 'sign/12'
