@@ -10,8 +10,8 @@ from typing import Any
 from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.api.decision_messages import decision_from
 from swarm_consensus.core.client.attempts import Resend
+from swarm_consensus.core.client.decision_messages import decision_from
 from swarm_consensus.core.client.given import checked_text
 from swarm_consensus.core.client.limits import NAME_CHARACTERS_MAX, Measure, measure_text
 from swarm_consensus.core.client.methods import ClientMethods

@@ -24,8 +24,8 @@ CONTRAST_QUANTILES = (0.04, 0.96)
 CONTRAST_STEP = 5
 # A channel of a cell has changed if it differs by more than this part of the contrast.
 CHANGED_PART = 0.15
-# Fewer changed channels may be noise, or a hot pixel.
-CHANGED_VALUES_MIN = 6
+# Fewer changed values than this many cells have may be noise, or a hot pixel.
+CHANGED_CELLS_MIN = 2
 
 
 def small_copy(pixels: Pixels, placement: Placement) -> NDArray[Any]:
@@ -67,4 +67,6 @@ class ReferenceImage:
         differences = opencv().absdiff(cells, self._cells)
         # A comparison with a float would convert all values.
         threshold = differences.dtype.type(self._threshold)
-        return bool(np.count_nonzero(differences > threshold) >= CHANGED_VALUES_MIN)
+        return bool(
+            np.count_nonzero(differences > threshold) >= CHANGED_CELLS_MIN * cells[0, 0].size
+        )

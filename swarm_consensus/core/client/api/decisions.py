@@ -12,11 +12,11 @@ from rclpy.task import Future
 from swarm_consensus.action import Decide
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import TEXT_TOO_LONG, match_reason
-from swarm_consensus.core.client.api.decision_messages import decision_from, reading_from
 from swarm_consensus.core.client.api.measurements import MEASUREMENTS_DEPTH, measurement_message
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S, GoalCall, ShortcutGoalCall
 from swarm_consensus.core.client.connection import RobotConnection
+from swarm_consensus.core.client.decision_messages import decision_from, reading_from
 from swarm_consensus.core.client.decision_watch.selectors import (
     DecisionSelector,
     NewDecisionSelector,

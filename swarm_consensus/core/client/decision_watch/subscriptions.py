@@ -15,9 +15,9 @@ from rclpy.timer import Timer
 
 from swarm_consensus.core.base.backlog import Backlog
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.client.api.decision_messages import decision_from
 from swarm_consensus.core.client.calls import TICK_S
 from swarm_consensus.core.client.connection import RobotConnection
+from swarm_consensus.core.client.decision_messages import decision_from
 from swarm_consensus.core.client.decision_watch.changes import is_proposed_value
 from swarm_consensus.core.client.decision_watch.selectors import DecisionSelector
 from swarm_consensus.core.client.decision_watch.watched_answers import WatchedAnswers, WatchStart

@@ -11,7 +11,7 @@ import pytest
 from swarm_testing.expiries import expiry_of, return_of, supported
 
 from swarm_consensus.core.client import watches
-from swarm_consensus.core.client.api.decision_messages import decision_from
+from swarm_consensus.core.client.decision_messages import decision_from
 from swarm_consensus.core.client.decision_watch.selectors import PastDecisionSelector
 from swarm_consensus.core.client.values import Decision, with_stamp
 from swarm_consensus.core.client.watches import (
