@@ -20,7 +20,7 @@ import numpy as np
 import yaml
 
 from swarm_consensus.core.base.graph.name import CONSENSUS_NODE
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decide.values.types import Decision, Status
 from swarm_consensus.core.ros.processes.child_process import ProcessCommand
 from swarm_consensus.core.ros.processes.compose import compose
@@ -210,7 +210,9 @@ def _perform(
     parameters = folder / 'parameters'
     parameters.mkdir(exist_ok=True)
     log = (folder / 'robots.log').open('w', encoding='utf-8')
-    commands = node_commands(compose(swarm), parameters, environment=_quiet(folder))
+    # The demo starts and stops its two inference nodes separately, so each needs a process.
+    specs = [replace(spec, host='') for spec in compose(swarm)]
+    commands = node_commands(specs, parameters, environment=_quiet(folder))
     # What keeps the robots' traffic on loopback must hold for this process as well.
     os.environ.update(commands[0].environment)
     with (
