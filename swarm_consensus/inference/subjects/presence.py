@@ -33,6 +33,8 @@ _RISE_INTERVAL_S_MAX = 0.2
 _DOUBT_S = 0.1
 # One miss counts for at most this part of `absent_after`, so `absent` needs two or more.
 _FALL_INTERVAL_PART_MAX = 0.51
+# A belief has settled within this distance of the last image's target.
+_SETTLED_LOG_ODDS = 0.5
 # The number of time constants in which misses lead from `present` to `absent`.
 _FALL_TIME_CONSTANTS = math.log(
     (_TARGET_LOG_ODDS[-1] - _TARGET_LOG_ODDS[0]) / (-_SURE_LOG_ODDS - _TARGET_LOG_ODDS[0])
@@ -68,6 +70,7 @@ class PresenceFilter:
         self.absent_after_s = absent_after_s
         self._intervals = ImageIntervals()
         self._log_odds = 0.0
+        self._target = 0.0
 
     def update(self, score: float, stamp_ns: int) -> tuple[float, float]:
         """Take the best score of an image; return the log-likelihoods of absent and present."""
@@ -79,6 +82,7 @@ class PresenceFilter:
         if score >= self.sighting_score:
             self._log_odds = max(self._log_odds, 0.0)
         target = _target_log_odds(score, self.sighting_score)
+        self._target = target
         if target > self._log_odds:
             interval_s = min(interval_s, _RISE_INTERVAL_S_MAX)
             if self._log_odds < 0.0:
@@ -90,8 +94,14 @@ class PresenceFilter:
         return _log_likelihoods(self._log_odds)
 
     def skip(self, stamp_ns: int) -> None:
-        """Take an image that is like the last one; the next one must not count for its time."""
-        self._intervals.since_previous_s(stamp_ns)
+        """
+        Record an image on which the model did not run, because it is like the last one.
+
+        A settled belief drops the skipped time, so that one later outlier counts as one image. A
+        belief that is still moving keeps it, so that `absent` is not delayed.
+        """
+        if abs(self._target - self._log_odds) <= _SETTLED_LOG_ODDS:
+            self._intervals.since_previous_s(stamp_ns)
 
     def kind_of(self, score: float) -> int:
         """Return 0 for the score of a miss, 1 for that of a doubtful box, and 2 for a sighting."""

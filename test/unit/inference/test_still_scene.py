@@ -129,6 +129,23 @@ def test_slow_object_is_compared_with_the_last_run_and_not_with_the_last_image()
     assert max(b - a for a, b in pairwise(run_times_s(fading))) < 0.25
 
 
+@pytest.mark.parametrize('absent_after_s', [1.3, 10.0])
+def test_skipped_images_delay_absent_by_at_most_one_renewal(absent_after_s):
+    scene = StillScene()
+    presence = PresenceFilter(absent_after_s=absent_after_s)
+    still = cells(room())
+    left_s = 5.0
+    for number in range(1, round(30 * (left_s + absent_after_s + PERIOD_S))):
+        stamp_ns = number * SECOND // 30
+        score = 0.9 if number < 30 * left_s else 0.0
+        if number != 30 * left_s and scene.can_skip(still, stamp_ns, number, PERIOD_S):
+            presence.skip(stamp_ns)
+        else:
+            absent, _ = presence.update(score, stamp_ns)
+            scene.on_result(still, stamp_ns, presence.kind_of(score))
+    assert np.exp(absent) >= 0.9
+
+
 def test_first_sighting_after_skipped_images_counts_as_one_image():
     filters = PresenceFilter(), PresenceFilter()
     stamps_ns = [number * SECOND // 30 for number in range(300)]
