@@ -12,6 +12,7 @@ from swarm_consensus.core.decide.values.revisions import revision_choice
 from swarm_consensus.core.decide.values.types import Status, is_proposed
 from swarm_consensus.core.loop.values.answers import Answer, content
 from swarm_consensus.core.loop.values.client_errors import NoAnswerError
+from swarm_consensus.core.ros.same_fields import from_message
 
 _DECISION_FIELDS = tuple(field.name for field in fields(types.Decision))
 
@@ -114,16 +115,7 @@ class Reading:
 def reading_of(subject: str, stamped: StampedReading) -> Reading:
     """Convert a response of the local channel to a `Reading`."""
     decisions = tuple([with_stamp(each, stamped.stamp_ns) for each in stamped.response.decisions])
-    response = stamped.response
-    return Reading(
-        subject=subject,
-        status=response.status,
-        reason=response.reason,
-        applied_index=response.applied_index,
-        applied_digest=response.applied_digest,
-        decisions=decisions,
-        history_from=response.history_from,
-    )
+    return from_message(Reading, stamped.response, subject=subject, decisions=decisions)
 
 
 def awaited_decision(reading: Reading, revision_min: int) -> Decision | None:

@@ -24,7 +24,7 @@ CONTRAST_QUANTILES = (0.04, 0.96)
 CONTRAST_STEP = 5
 # A channel of a cell has changed if it differs by more than this part of the contrast.
 CHANGED_PART = 0.15
-# Fewer changed values than this many cells have may be noise, or a hot pixel.
+# Minimum size of a change, in cells. A smaller one may be noise or a hot pixel.
 CHANGED_CELLS_MIN = 2
 
 
@@ -60,7 +60,7 @@ class ReferenceImage:
         if (cells.shape, cells.dtype) != (self._cells.shape, self._cells.dtype):
             return True
         if self._threshold is None:
-            # The step is no multiple of the number of channels.
+            # The step is coprime to the number of channels, so all channels are sampled.
             values = np.sort(self._cells.reshape(-1)[::CONTRAST_STEP], kind='stable')
             dark, bright = (float(values[int(at * len(values))]) for at in CONTRAST_QUANTILES)
             self._threshold = CHANGED_PART * (bright - dark)

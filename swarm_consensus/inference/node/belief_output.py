@@ -69,7 +69,7 @@ class BeliefOutput:
         self._belief.labels_hash = labels_hash(spec.answers)
 
     def still_period_s(self, wanted_s: float) -> float:
-        """See InferenceOutput; the mean over time needs images that are close enough."""
+        """See InferenceOutput; `SceneFilter` smooths only images within its interval."""
         return min(wanted_s, INTERVAL_S_MAX)
 
     def on_unchanged(self, arrival: Arrival) -> None:

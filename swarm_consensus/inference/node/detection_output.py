@@ -41,7 +41,7 @@ class DetectionOutput:
     :param beliefs: the publisher for the subjects in `detect`, if there are any.
     :param zones: likewise for those with a `zone`.
     :param thumbnails: the publisher of thumbnails; `beliefs` owns and destroys it.
-    :param report_now: called with the values on the newest result, if that has turned a belief.
+    :param report_now: called with the diagnostic values when a belief's leading label changes.
     """
 
     unit = 'pictures'
@@ -90,7 +90,7 @@ class DetectionOutput:
             self._beliefs.set_model(model)
 
     def still_period_s(self, wanted_s: float) -> float:
-        """See InferenceOutput; the users of boxes get those of each image."""
+        """See InferenceOutput; subscribers and `places` need a result for each image."""
         publishers = (self._publisher, self._image_publisher)
         has_users = self._places is not None or any(x.get_subscription_count() for x in publishers)
         if has_users:

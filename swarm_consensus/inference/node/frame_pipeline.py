@@ -1,4 +1,4 @@
-"""The way of one frame through inference_node, from its message to the published result."""
+"""Processes one frame in inference_node: decode, check, run the model and publish."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class FramePipeline:
         self._mount = mount
 
     def process(self, arrival: Arrival, loaded: ActiveModel) -> None:
-        """Publish the result of a frame, or count why it has none."""
+        """Process a frame and publish its result, or count it as dropped or skipped."""
         with self.runs.charged():
             self._output.on_inference_start(arrival)
             begun_s = time.perf_counter()

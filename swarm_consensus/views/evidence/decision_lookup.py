@@ -140,7 +140,7 @@ async def _recorded(
     is_reached = _reached(line, takes_returns=line.returned or not key.time_ms)
     if not key.time_ms:
         last = await reader.newest_with_key(robot, 'evidence', as_key(line.subject))
-        # Otherwise a newer decision has followed, or an older release has written the record.
+        # Search instead if that record is of a newer decision, or the index does not have it.
         if last is not None and is_reached(last.value):
             with suppress(NotRecordedError):
                 return _explaining(last, line)

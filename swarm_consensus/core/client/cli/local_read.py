@@ -37,7 +37,7 @@ def read_locally(arguments: argparse.Namespace, subject: str) -> tuple[str, Read
         for address, namespace in find_addresses(OFFER_KIND)
         if not named or namespace.strip('/') == named.strip('/')
     ]
-    # A swarm.yaml may give the robots other namespaces, and rules out those of other swarms.
+    # With a swarm.yaml and no named robot, ROS discovery must choose among the file's robots.
     if len(found) != 1 or (arguments.described and not (arguments.robot or arguments.namespace)):
         return None
     ((address, namespace),) = found

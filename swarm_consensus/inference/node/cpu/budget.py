@@ -15,7 +15,7 @@ import threading
 
 # An idle process saves the budget of this much time, so that a change is followed at full rate.
 SAVED_S_MAX = 2.0
-# A node that has not worked for this long has no part.
+# A node that is idle for this long no longer counts when the budget is divided.
 IDLE_S = 10.0
 # The robot's control gets about three times the CPU time of a process with this nice value.
 NICE = 5
@@ -62,7 +62,7 @@ class CpuBudget:
             earliest_s = now_s - SAVED_S_MAX
             self._spent_until_s = max(self._spent_until_s, earliest_s) + cpu_s / cores
             own_s = cpu_s * len(self._accounts) / cores
-            # The use of what others have left is no debt.
+            # CPU time that other nodes left unused is not charged to this node's share.
             own_begin_s = min(
                 max(account.spent_until_s, earliest_s), max(now_s, self._spent_until_s)
             )

@@ -22,7 +22,7 @@ from swarm_consensus.inference.preprocess import ImagePreprocessor
 
 # A subject is too slow at this many periods of `rate_min`: a third of its evidence's lifetime.
 SLOW_PERIODS = 2
-# The finding outlasts its cause, so that it does not flap in a scene that changes now and then.
+# How long the finding stays after the last slow run, so that it does not flap.
 FINDING_S = 10.0
 
 
@@ -41,7 +41,7 @@ class ModelRuns:
         self._may_skip = False
         self._scene = StillScene()
         self._cells: NDArray[Any] | None = None
-        # The CPU time of the model's further threads on the present frame.
+        # Estimated CPU time of onnxruntime's thread pool for the current frame.
         self._pool_cpu_s = 0.0
         self._slow_period_s = 0.0
         self._slow_until_s = 0.0
@@ -78,7 +78,7 @@ class ModelRuns:
         begun_cpu_s = time.thread_time()
         answer = model.run()
         if model.info.providers == (CPU,):
-            # The other threads of onnxruntime work at most while this one does.
+            # Upper bound: each pool thread was busy for as long as this thread.
             threads = min(model.spec.threads_intra or usable_cores(), usable_cores())
             self._pool_cpu_s = (threads - 1) * (time.thread_time() - begun_cpu_s)
         return answer
@@ -108,5 +108,5 @@ class ModelRuns:
         return MODELS_OVER_BUDGET.finding(
             f'the CPU budget (cpu_share: {self._cpu_share:g}) allows this model one run in '
             f'{self._slow_period_s:.1f} s, so answers are late or expire',
-            'raise `cpu_share`, or use a smaller model or an accelerator',
+            MODELS_OVER_BUDGET.fix,
         )

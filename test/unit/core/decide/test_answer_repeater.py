@@ -157,7 +157,7 @@ def test_large_values_are_repeated_at_a_bounded_rate():
     assert 0 < repeated <= 41 * answer_repeater.VALUE_BYTES_PER_TURN + 4_000
 
 
-def test_new_watch_gets_its_subject_in_the_first_turn(monkeypatch):
+def test_recently_read_subject_is_sent_first_to_a_new_subscriber(monkeypatch):
     monkeypatch.setattr(answer_repeater, 'ANSWERS_MAX', 3)
     swarm = DecidingSwarm(robots=1)
     for number in range(20):

@@ -12,7 +12,7 @@ from swarm_consensus.features.fleet.tasks.protocol.roster import WorkerRoster
 
 # A robot is at a place within this distance. The log's position may be a metre behind.
 AT_PLACE_M = 2.0
-# The next parking spot or charger may be nearer than that.
+# The limit for a robot that parks or charges, since it may do so within AT_PLACE_M.
 PARKED_AT_PLACE_M = 0.5
 
 
