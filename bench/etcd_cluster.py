@@ -65,6 +65,11 @@ class EtcdCluster:
             self._processes.append(subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT))
         self._client: EtcdClient | None = None
 
+    @property
+    def pids(self) -> list[int]:
+        """The process ids of the members."""
+        return [process.pid for process in self._processes]
+
     def measure(self, outstanding: int, span_s: float) -> dict[str, Any]:
         """Measure puts at the leader, with the same result as bench.load.Load.measure."""
         client = self._client

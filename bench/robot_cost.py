@@ -3,11 +3,13 @@ Idle CPU and memory use of both nodes of a robot, in a swarm of five, and the ti
 
 Every robot runs consensus_node and inference_node, with a stable leader and no sensor input. CPU
 time is read from the kernel over a fixed period. Memory is reported as resident size and its
-private part. A bare rclpy node runs beside them, with the same middleware settings.
+private part. A bare rclpy node runs beside them, with the same middleware settings,
+and so do three idle etcd members, if etcd is installed.
 """
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 import os
 from pathlib import Path
 import select
@@ -18,6 +20,7 @@ import threading
 import time
 from typing import Any
 
+from bench import etcd_cluster
 from bench.decision import LABELS, Probe
 from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
@@ -29,6 +32,8 @@ SPAN_S = 20.0
 CPU_GOAL_PERCENT = 4.0
 # Goal for the resident size of consensus_node, as a multiple of a bare rclpy node's.
 MEMORY_GOAL = 1.25
+# Goal for the CPU time of consensus_node, as a multiple of an etcd member's.
+ETCD_GOAL = 0.8
 STARTS = 3
 START_TIMEOUT_S = 30.0
 # After this time, `ros2 launch` escalates SIGINT to SIGTERM.
@@ -47,7 +52,10 @@ def _idle_rows() -> list[dict[str, Any]]:
     parameters = {'subjects': '[sign]', 'subject.sign.labels': '[' + ','.join(LABELS) + ']'}
     with loopback(robots=ROBOTS) as folder:
         model = _save_model(folder / 'model.onnx')
-        with Robots(ROBOTS, parameters) as swarm:
+        with Robots(ROBOTS, parameters) as swarm, ExitStack() as stack:
+            members: list[int] = []
+            if not etcd_cluster.missing():
+                members = stack.enter_context(etcd_cluster.EtcdCluster(folder)).pids
             seers = [_start_inference(swarm, name, model) for name in swarm.names]
             bare = swarm.start('bench.bare_node', ['--ros-args', '--log-level', 'warn']).pid
             rclpy.init()
@@ -64,9 +72,11 @@ def _idle_rows() -> list[dict[str, Any]]:
             time.sleep(SETTLE_S)
             robots = [list(pair) for pair in zip(swarm.pids[:ROBOTS], seers, strict=True)]
             before = [[cpu_seconds(pid) for pid in pids] for pids in robots]
+            etcd_s = -sum(map(cpu_seconds, members))
             began = time.monotonic()
             time.sleep(SPAN_S)
             span = time.monotonic() - began
+            etcd_s += sum(map(cpu_seconds, members))
             after = [[cpu_seconds(pid) for pid in pids] for pids in robots]
             memory = [[memory_mb(pid) for pid in pids] for pids in robots]
             bare_mb, _ = memory_mb(bare)
@@ -94,6 +104,13 @@ def _idle_rows() -> list[dict[str, Any]]:
                 peer_value=bare_mb),
             row(f'{name}, private memory of {node}', private, 'MB'),
         ]  # fmt: skip
+    if members:
+        ours = sum(pair[0] for pair in shares) / ROBOTS
+        etcd = etcd_s / len(members) / span * 100
+        result.append(
+            row(f'{name}, mean CPU of consensus_node', ours, '% of a core', goal=ETCD_GOAL * etcd,
+                peer='an etcd member', peer_value=etcd)
+        )  # fmt: skip
     return result
 
 

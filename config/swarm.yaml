@@ -443,7 +443,8 @@ consensus:
   # Entries before a snapshot that stay in memory for robots that lag slightly. Between 0 and
   # 1000000 entries.
   #trailing_entries: 1000
-  # Time between two presence messages to a robot's neighbours. Between 0.05 and 60 s.
+  # Time between two presence messages to a robot's neighbours. It grows by up to 75 % in a swarm
+  # that is crowded or at rest. Between 0.05 and 60 s.
   #presence_period: 0.5
   # Silence after which a robot no longer counts as alive, unless other robots can reach it. Between
   # 0.1 and 600 s.
@@ -536,8 +537,8 @@ consensus:
   # Maximum number of undecided subjects on a robot. Evidence on further subjects is refused.
   # Between 1 and 1000000.
   #subjects_open_max: 1024
-  # Time between two messages on `swarm_status`. Changes are published at once. Between 0.1 and 60
-  # s. Can be changed while the node runs.
+  # Longest time between two messages on `swarm_status`. Changes are published at once. Between 0.1
+  # and 60 s. Can be changed while the node runs.
   #status_period: 1.0
   # DDS reliability of the frames between robots. The protocols retransmit lost messages themselves.
   # One of best_effort, reliable.

@@ -25,7 +25,7 @@ from swarm_consensus.core.decide.policy.settings import SUBJECT_PREFIX, SubjectS
 from swarm_consensus.core.decide.values.rule_names import is_entry_point
 from swarm_consensus.core.decide.values.types import Gossip, Level
 from swarm_consensus.core.log.raft.learners import QUIET_ROUNDS, answer_stretch
-from swarm_consensus.core.members.overlay import crowded_heartbeat_ns
+from swarm_consensus.core.members.overlay import slow_heartbeat_ns
 from swarm_consensus.core.radio.runtime.channel import LENT_FACTOR_MAX, SHARES, ChannelUse
 from swarm_consensus.core.radio.wire.frame import SIGNATURE_BYTES
 from swarm_consensus.core.ros.node.consensus_settings import policy_from
@@ -157,7 +157,7 @@ def _learner_count(config: ConsensusSettings) -> int:
 
 def _heartbeats_share(config: ConsensusSettings) -> float:
     robots = len(config.robots)
-    period_ns = crowded_heartbeat_ns(config) if _is_crowded(config) else config.presence_period_ns
+    period_ns = slow_heartbeat_ns(config) if _is_crowded(config) else config.presence_period_ns
     presences_hz = robots * (min(robots, Scale.MEDIUM - 1) - 1) * SECOND / period_ns
     # A voter answers each heartbeat of the leader, and a learner at most every second one.
     learners = _learner_count(config)

@@ -16,6 +16,7 @@ from swarm_consensus.core.log.runtime.log_applier import LogApplier
 from swarm_consensus.core.log.runtime.log_results import LogResults
 from swarm_consensus.core.log.runtime.raft_driver import RaftDriver
 from swarm_consensus.core.log.runtime.snapshot_taker import SnapshotTaker
+from swarm_consensus.core.loop.beat import Beat
 from swarm_consensus.core.loop.core_builder import BootOptions, CoreBuilder
 from swarm_consensus.core.loop.disk_wait import WatchedStorage
 from swarm_consensus.core.loop.frame_receiver import FrameReceiver
@@ -80,6 +81,7 @@ class LoopParts:
     boot_history: BootHistory
     swim: MembershipService
     announcer: Announcer
+    beat: Beat
     # Decisions
     evidence: EvidenceExchange
     subjects: SubjectRequests
@@ -147,10 +149,17 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         releases=releases,
     )
     handlers = _input_handlers(evidence, reporter, receiver)
+    announcer = Announcer(core, agreed)
     return core, LoopParts(
         clock=options.clock,
         timer=LoopTimer(
-            core, features, swim=swim, evidence=evidence, raft_driver=raft_driver, reporter=reporter
+            core,
+            features,
+            swim=swim,
+            evidence=evidence,
+            raft_driver=raft_driver,
+            reporter=reporter,
+            silence_watches=(roaming, detector),
         ),
         disk=base.disk,
         allowances=base.allowances,
@@ -158,7 +167,8 @@ def build_robot(config: RuntimeConfig, options: BootOptions) -> tuple[Core, Loop
         request_dispatcher=RequestDispatcher(handlers, features, admission, core.members),
         boot_history=history,
         swim=swim,
-        announcer=Announcer(core, agreed),
+        announcer=announcer,
+        beat=Beat(core, announcer=announcer, swim=swim, evidence=evidence, reporter=reporter),
         evidence=evidence,
         subjects=subjects,
         answers=answers,

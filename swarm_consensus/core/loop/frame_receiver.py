@@ -11,9 +11,9 @@ from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.records import has_generation
-from swarm_consensus.core.decide.protocol.messages import Items
+from swarm_consensus.core.decide.protocol.messages import Hello, Items
 from swarm_consensus.core.decide.runtime.waited_inputs import message_after_wait
-from swarm_consensus.core.log.raft.messages import AppendReply, HeartbeatReply
+from swarm_consensus.core.log.raft.messages import AppendReply, Heartbeat, HeartbeatReply
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
@@ -56,6 +56,8 @@ _NOT_FOR_US = FrameVerdict.NOT_FOR_US
 _REBOOTED = Contact.REBOOTED
 _SAME = Contact.SAME
 _UNPROVEN = (FrameVerdict.STRANGER, FrameVerdict.FORGED)
+# Messages that an idle swarm sends.
+_HEARTBEATS = frozenset((Heartbeat, HeartbeatReply, LinkReport, Presence, Hello))
 # Messages that usually need no further work in their step.
 _ROUTINE_BROADCAST = (Items,)
 _ROUTINE_DIRECT = (HeartbeatReply, AppendReply, LinkReport)
@@ -69,6 +71,8 @@ class FrameReceiver:
 
     :ivar must_stop: whether this boot must end, because another robot has its name or a new
         generation has replaced its own.
+    :ivar has_news: set by a frame that is more than a heartbeat of an idle peer; the caller clears
+        it.
     :ivar fence: None until this robot belongs to a later generation than the first or hears of one.
     """
 
@@ -111,7 +115,9 @@ class FrameReceiver:
             on_name_taken=self._on_name_taken,
         )
         self._decryptor = core.decryptor
+        self._agreed = features.loaded(AgreedLevel)
         self.must_stop = False
+        self.has_news = False
         self.fence = self._load_fence() if has_generation(core.boot.records) else None
 
     def receive(
@@ -122,13 +128,16 @@ class FrameReceiver:
             return self._decrypt(self._decryptor, frame, now_ns, outputs)
         receipt = self._guard.receive(frame.header, frame.batch, frame.signature)
         if receipt.station:
+            self.has_news = True
             # A station is no peer: its frames are no sign of contact, and reach no protocol.
             if not self._name_claim.probing:
                 for feature in self._station_features:
                     feature.on_station_frame(frame.header, receipt, now_ns, outputs)
             return receipt.verdict is _ACCEPTED
         if receipt.verdict is not _ACCEPTED:
-            return self._on_rejected_frame(frame, receipt, now_ns, outputs)
+            has_work = self._on_rejected_frame(frame, receipt, now_ns, outputs)
+            self.has_news |= has_work
+            return has_work
         self._members.record_contact(now_ns)
         is_routine = receipt.contact is _SAME
         if not is_routine:
@@ -159,6 +168,11 @@ class FrameReceiver:
             for batch in self._reassemble_batches(frame.header, receipt, now_ns):
                 for message in _after_wait(batch.messages, frame.waited_ns):
                     self._dispatcher.dispatch(batch, message, now_ns, outputs)
+        # On a lossy link, any frame may make a retransmission due.
+        is_lossy = receipt.sender in self._sender.links.lossy
+        is_heartbeat = is_routine and _HEARTBEATS.issuperset(map(type, receipt.messages))
+        if is_lossy or not is_heartbeat or self._has_state_to_compare(receipt.messages):
+            self.has_news = True
         routine_types = _ROUTINE_DIRECT if receipt.direct else _ROUTINE_BROADCAST
         messages = receipt.messages
         for message in _after_wait(messages, frame.waited_ns) if frame.waited_ns else messages:
@@ -168,9 +182,17 @@ class FrameReceiver:
             return True
         if not receipt.direct:
             return False
-        # On a lossy link, any frame may make a retransmission due.
-        is_lossy = receipt.sender in self._sender.links.lossy
         return is_lossy or self._core.raft.has_effects
+
+    def _has_state_to_compare(self, heartbeats: Iterable[object]) -> bool:
+        """Return whether heartbeats tell of items, of distant robots, or of other agreements."""
+        for message in heartbeats:
+            if type(message) is Hello and (message.digests or message.signs):
+                return True
+            if type(message) is Presence and self._agreed is not None:
+                if message.state_hash != self._agreed.state_hash:
+                    return True
+        return False
 
     def _decrypt(
         self, decryptor: Decryptor, frame: FrameArrived, now_ns: int, outputs: list[Output]
@@ -183,7 +205,9 @@ class FrameReceiver:
                 arrived = FrameArrived(*decrypted, waited_ns)
                 has_work |= self.receive(arrived, now_ns, outputs, is_decrypted=True)
         # A byte budget may have queued a request for a key.
-        return has_work or bool(self._sender.radio.held)
+        is_held = bool(self._sender.radio.held)
+        self.has_news |= is_held
+        return has_work or is_held
 
     def _is_of_this_swarm(self, header: FrameHeader) -> bool:
         """Return whether a frame belongs to any generation of this swarm."""
@@ -269,6 +293,9 @@ class FrameReceiver:
         self._admission.on_unlisted_robot(robot)
         if self._name_claim.probing:
             return
+        if not self._sender.overlay.large:
+            # It gets no direct frames, and would take this robot for dead between the broadcasts.
+            self._name_claim.must_broadcast = True
         message = self._admission.due_notification(robot, now_ns)
         if message is not None:
             self._sender.offer(message, (robot,), clear=True)

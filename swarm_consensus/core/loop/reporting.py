@@ -76,6 +76,20 @@ class Reporter:
         flow_ns = self._flow.due_ns
         return self._due_ns if flow_ns is None else min(self._due_ns, flow_ns)
 
+    def on_beat(self, next_beat_ns: int) -> None:
+        """Report in this step, if the status is due before the next beat."""
+        if self._due_ns < next_beat_ns:
+            self._due_ns = 0
+
+    def is_current_with_quorum(self, now_ns: int) -> bool:
+        """Return whether the last status had a quorum, and the leadership and peers still hold."""
+        raft = self._core.raft
+        return (
+            self._leadership == (raft.role, raft.leader, raft.term)
+            and self._watched[:2] == (self._core.members.alive(now_ns), True)
+            and raft.has_quorum
+        )
+
     def report(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Append notices and a status if something changed or the period has elapsed."""
         raft = self._core.raft
@@ -90,8 +104,8 @@ class Reporter:
         handover = self._handover_watch.is_in_progress(alive, members.left, now_ns)
         watched = (
             alive,
-            handover,
             raft.has_quorum,
+            handover,
             raft.membership,
             raft.lost_log_token,
             raft.excluded_by,

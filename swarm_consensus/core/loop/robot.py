@@ -77,9 +77,12 @@ class RobotRuntime:
             outputs.append(pause_notice('this robot', pause_ns))
         ticked = time_passed and not (inputs and parts.timer.can_skip_tick(now_ns))
 
-        # 2. Receive. Frames for other robots, and most evidence, need no further work.
+        # 2. Receive. Heartbeats, frames for other robots and most evidence need no further work.
         has_work = not inputs or self._receive(inputs, now_ns, outputs)
         if self._stopped:
+            return outputs
+        if parts.timer.is_quiet and not outputs and self._may_rest(now_ns):
+            self._exchange_heartbeats(now_ns, outputs)
             return outputs
         if not (has_work or time_passed) and self._can_keep_sleeping(now_ns):
             core.touched.clear()
@@ -123,6 +126,7 @@ class RobotRuntime:
         """Pass each input to the part that handles it; return whether any needs further work."""
         parts = self._parts
         has_work = False
+        has_request = False
         for item in inputs:
             if type(item) is FrameArrived:
                 has_work |= parts.frame_receiver.receive(item, now_ns, outputs)
@@ -132,7 +136,28 @@ class RobotRuntime:
             else:
                 parts.request_dispatcher.dispatch(item, now_ns, outputs)
                 has_work = True
+                has_request = True
+        if has_request or parts.frame_receiver.has_news:
+            parts.frame_receiver.has_news = False
+            parts.timer.end_rest()
         return has_work
+
+    def _may_rest(self, now_ns: int) -> bool:
+        """Return whether nothing has changed and nothing is due, except for Raft's heartbeats."""
+        parts = self._parts
+        return (
+            parts.timer.is_only_raft_due(now_ns)
+            and not parts.evidence.needs_step
+            and self._core.raft.is_idle(applied=self._core.state.index)
+            and parts.reporter.is_current_with_quorum(now_ns)
+        )
+
+    def _exchange_heartbeats(self, now_ns: int, outputs: list[Output]) -> None:
+        """Send Raft's heartbeat or the response to it, which is all that a resting robot does."""
+        if self._core.raft.has_effects:
+            self._parts.raft_driver.process_effects(now_ns, outputs)
+            self._core.sender.send()
+        self._parts.timer.cancel_wake_up()
 
     def _can_keep_sleeping(self, now_ns: int) -> bool:
         """Return whether no timer is due, and any new evidence can wait for the planned wake-up."""
@@ -200,7 +225,7 @@ class RobotRuntime:
 
         members.expire(now_ns)
         core.sender.overlay.update(now_ns)
-        parts.announcer.send_heartbeat(now_ns)
+        parts.beat.run_if_due(now_ns, is_quiet=parts.timer.is_quiet)
         parts.evidence.present.update(members.alive(now_ns), members.left)
         if members.name_claim.probing:
             return

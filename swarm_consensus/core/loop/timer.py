@@ -2,16 +2,20 @@
 Turns the clock into ticks for the protocols, and plans the next wake-up.
 
 An idle robot does not wake for every tick. It sleeps until the earliest timer of any part, and then
-passes on all elapsed ticks at once.
+passes on all elapsed ticks at once. The parts report their timers after a step in which they ran.
+While the robot *rests*, it only exchanges heartbeats: the parts do not run, and their report holds.
 """
 
 from __future__ import annotations
+
+from collections.abc import Sequence
 
 from swarm_consensus.core.decide.exchange.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.log.runtime.raft_driver import RaftDriver
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.interface.features import NEVER, Feature
 from swarm_consensus.core.loop.reporting import Reporter
 from swarm_consensus.core.members.runtime.membership_service import MembershipService
 
@@ -20,6 +24,8 @@ class LoopTimer:
     """
     The ticks and the wake-up time of one robot's loop.
 
+    :param silence_watches: the features whose timers move with each heartbeat that arrives.
+    :ivar is_quiet: whether the periodic work has run since the last input that was no heartbeat.
     :ivar planned_ticks: length of the planned sleep; 1 if the loop has not slept since a tick.
     """
 
@@ -32,6 +38,7 @@ class LoopTimer:
         evidence: EvidenceExchange,
         raft_driver: RaftDriver,
         reporter: Reporter,
+        silence_watches: Sequence[Feature],
     ) -> None:
         self._core = core
         self._swim = swim
@@ -41,6 +48,7 @@ class LoopTimer:
         self._agreed = features.loaded(AgreedLevel)
         self._timed_features = features.with_hook('pass_time')
         self._waking_features = features.with_hook('ticks_until_due')
+        self._silence_watches = silence_watches
         self._tick_ns = core.config.tick_ns
         # Ticks since the boot: now, and when the periodic work last ran.
         self._tick = 0
@@ -49,6 +57,13 @@ class LoopTimer:
         self.planned_ticks = 1
         # None if work was done since the wake-up was planned.
         self._wake_ns: int | None = None
+        # The tick of the parts' earliest timer; None if they have run since they reported it.
+        self._parts_tick: int | None = None
+        # The time of the earliest timer other than Raft's.
+        self._rest_until_ns = 0
+        self.is_quiet = False
+        # Whether an input other than a heartbeat has arrived since the last work.
+        self._has_news = False
 
     def advance(self, now_ns: int) -> bool:
         """Pass the elapsed ticks to the protocols, and return whether there were any."""
@@ -89,11 +104,23 @@ class LoopTimer:
         """Return whether the planned wake-up has not been reached, so that no timer is due."""
         return self._wake_ns is not None and now_ns < self._wake_ns
 
+    def is_only_raft_due(self, now_ns: int) -> bool:
+        """Return whether no timer is due, except possibly Raft's."""
+        return self._parts_tick is not None and now_ns < self._rest_until_ns
+
+    def end_rest(self) -> None:
+        """Record an input that is no heartbeat."""
+        self.is_quiet = False
+        self._has_news = True
+
     def begin_work(self, ticked: bool) -> None:
         """Record that the protocols are stepped, which may change their timers."""
         self._wake_ns = None
+        self._parts_tick = None
         if ticked:
             self._worked_tick = self._tick
+            self.is_quiet = not self._has_news
+        self._has_news = False
 
     def cancel_wake_up(self) -> None:
         """Discard the planned wake-up, because a timer has changed."""
@@ -108,18 +135,31 @@ class LoopTimer:
     def _plan_wake_up(self, now_ns: int) -> int:
         """Return the time of the next tick with work, or of a timer between two ticks."""
         core = self._core
-        self.planned_ticks = self._ticks_until_due(now_ns)
-        wake_ns = core.boot.time_ns + (self._tick + self.planned_ticks) * self._tick_ns
+        if self._parts_tick is None:
+            self._parts_tick = self._tick + self._ask_parts(now_ns)
+        ticks = max(1, self._parts_tick - self._tick)
+        raft_ticks = NEVER
+        if ticks > 1 and not core.log_members.is_guest:
+            raft_ticks = core.raft.ticks_until_due()
+        if raft_ticks == 1 and not self.is_quiet:
+            ticks = 1
+        if ticks > 1:
+            for watch in self._silence_watches:
+                ticks = min(ticks, watch.ticks_until_due(now_ns))
+        self.planned_ticks = min(ticks, raft_ticks)
+        tick_start_ns = core.boot.time_ns + self._tick * self._tick_ns
+        until_ns = tick_start_ns + ticks * self._tick_ns
         agreed_ns = self._agreed.due_ns if self._agreed else None
         for due_ns in (agreed_ns, self._evidence.due_ns, core.sender.due_ns):
-            if due_ns is not None and due_ns < wake_ns:
-                wake_ns = due_ns
+            if due_ns is not None and due_ns < until_ns:
+                until_ns = due_ns
         if self._raft_driver.is_commit_notice_delayed():
-            return min(wake_ns, self._raft_driver.applier.commit_notice_due_ns)
-        return wake_ns
+            until_ns = min(until_ns, self._raft_driver.applier.commit_notice_due_ns)
+        self._rest_until_ns = until_ns
+        return min(until_ns, tick_start_ns + self.planned_ticks * self._tick_ns)
 
-    def _ticks_until_due(self, now_ns: int) -> int:
-        """Return the number of ticks, at least 1, until a timer may be due."""
+    def _ask_parts(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until the timer of a part may be due."""
         core = self._core
         if (
             core.members.name_claim.probing
@@ -129,14 +169,14 @@ class LoopTimer:
             return 1
         ticks = self._swim.ticks_until_due
         for feature in self._waking_features:
-            if not feature.dormant and (due := feature.ticks_until_due(now_ns)) < ticks:
+            if feature.dormant or feature in self._silence_watches:
+                continue
+            if (due := feature.ticks_until_due(now_ns)) < ticks:
                 ticks = due
                 if ticks <= 1:
                     return 1
         due_ns = min(core.members.name_claim.presence_due_ns, self._reporter.due_ns)
         if (lease_ns := core.lease_clock.due_ns) is not None:
             due_ns = min(due_ns, lease_ns)
-        ticks = min(ticks, -(-(due_ns - now_ns) // self._tick_ns))
-        if not core.log_members.is_guest:
-            ticks = min(ticks, core.raft.ticks_until_due())
-        return max(1, ticks)
+        due_tick = -(-(due_ns - core.boot.time_ns) // self._tick_ns)
+        return max(1, min(ticks, due_tick - self._tick))

@@ -94,8 +94,8 @@ class NameClaim:
     :ivar presence_due_ns: time of the next heartbeat.
     :ivar in_contact: whether a frame from the swarm has arrived, or the robot has no peers.
     :ivar addressed_by: robots that sent direct frames while this robot was probing.
-    :ivar must_broadcast: whether the next heartbeat is a broadcast, because it is the first or
-        answers a duplicate name.
+    :ivar must_broadcast: whether the next heartbeat is a broadcast, because it is the first, or
+        answers a duplicate name or an unlisted robot.
     """
 
     def __init__(

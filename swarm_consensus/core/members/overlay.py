@@ -29,17 +29,17 @@ SEARCHERS_MAX = 8
 # Duration of a search, and how long a robot counts as in range after a frame, in peer timeouts.
 SEARCH_TIMEOUTS = 5
 IN_RANGE_TIMEOUTS = 15
-# The heartbeats of a crowded swarm are further apart by up to this factor, and at most this part of
-# `peer_timeout`: after half of it, a neighbour would probe.
-CROWDED_HEARTBEAT_STRETCH = 1.75
-CROWDED_HEARTBEAT_TIMEOUT_PART = 0.43
+# The heartbeats of a crowded or resting swarm are further apart by up to this factor, and at most
+# this part of `peer_timeout`: after half of it, a neighbour would probe.
+SLOW_HEARTBEAT_STRETCH = 1.75
+SLOW_HEARTBEAT_TIMEOUT_PART = 0.43
 
 
-def crowded_heartbeat_ns(config: ConsensusSettings) -> int:
-    """Return the period of the heartbeats in a crowded swarm."""
+def slow_heartbeat_ns(config: ConsensusSettings) -> int:
+    """Return the period of the heartbeats in a swarm that is crowded or at rest."""
     period_ns = min(
-        config.presence_period_ns * CROWDED_HEARTBEAT_STRETCH,
-        config.peer_timeout_ns * CROWDED_HEARTBEAT_TIMEOUT_PART,
+        config.presence_period_ns * SLOW_HEARTBEAT_STRETCH,
+        config.peer_timeout_ns * SLOW_HEARTBEAT_TIMEOUT_PART,
     )
     return max(config.presence_period_ns, int(period_ns))
 

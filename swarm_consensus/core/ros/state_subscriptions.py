@@ -48,6 +48,7 @@ class StateSubscriptions:
         # Use the absolute name: a name conflict drops messages on relative names, and a latched
         # value arrives only once.
         self._topic = node.resolve_topic_name(topic, only_expand=True)
+        self._remapped_topic = node.resolve_topic_name(topic)
         self._callback = callback
         self._group = group
         self._depth = permanent.depth
@@ -72,6 +73,9 @@ class StateSubscriptions:
 
     def _match_publishers(self) -> None:
         if self._destroyed:
+            return
+        # Counting is far cheaper than the query, and most robots have no publisher.
+        if not self._subscriptions and not self._node.count_publishers(self._remapped_topic):
             return
         offered = {
             (each.qos_profile.reliability, each.qos_profile.durability)

@@ -97,7 +97,8 @@ class ConsensusSettings(SettingsGroup):
     trailing_entries: Annotated[int, Option(0, 1_000_000, 'entries', tier='expert')] = 1000
     """Entries before a snapshot that stay in memory for robots that lag slightly."""
     presence_period_ns: Annotated[int, Option(0.05, 60.0, 's', tier='expert')] = 500 * MILLISECOND
-    """Time between two presence messages to a robot's neighbours."""
+    """Time between two presence messages to a robot's neighbours. It grows by up to 75 % in a
+    swarm that is crowded or at rest."""
     peer_timeout_ns: Annotated[int, Option(0.1, 600.0, 's')] = 2 * SECOND
     """Silence after which a robot no longer counts as alive, unless other robots can reach it."""
     open_membership: Annotated[
@@ -166,7 +167,7 @@ class ConsensusSettings(SettingsGroup):
     subjects_open_max: Annotated[int, Option(1, 1_000_000)] = 1024
     """Maximum number of undecided subjects on a robot. Evidence on further subjects is refused."""
     status_period_ns: Annotated[int, Option(0.1, 60.0, 's', tunable=True)] = SECOND
-    """Time between two messages on `swarm_status`. Changes are published at once."""
+    """Longest time between two messages on `swarm_status`. Changes are published at once."""
     frames_reliability: Literal['best_effort', 'reliable'] = 'best_effort'
     """DDS reliability of the frames between robots. The protocols retransmit lost messages
     themselves."""

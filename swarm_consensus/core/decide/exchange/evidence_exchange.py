@@ -223,8 +223,10 @@ class EvidenceExchange(Feature):
         self._now_ns = now_ns
         self._has_work = True
         if isinstance(message, (Items, Hello, Vector)):
+            changes = self._relay.neighbours.changes
             self._relay.receive(sender, message)
             self.needs_step |= bool(self._fusions) or self._relay.has_items_to_relay
+            self.needs_step |= changes != self._relay.neighbours.changes
         elif isinstance(message, PassOn):
             self._on_item_to_pass_on(sender, message, now_ns)
         elif isinstance(message, Gathered):
@@ -388,6 +390,16 @@ class EvidenceExchange(Feature):
             self._relay.resync(robot, gap_ns // self._config.tick_ns + 2)
 
     # -- timers ------------------------------------------------------------------------------------
+
+    @property
+    def has_items(self) -> bool:
+        """Return whether this robot holds live evidence, or other items to pass on."""
+        return self._relay.has_items
+
+    def on_beat(self, sender: Sender, ticks: int) -> None:
+        """Let an idle hello leave with the heartbeat, if it is due before the next in `ticks`."""
+        if self.used and (hello := self._relay.take_idle_hello(ticks)) is not None:
+            sender.gossip_with_heartbeat(hello)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Advance the timers by `ticks`."""

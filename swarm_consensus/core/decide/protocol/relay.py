@@ -95,6 +95,8 @@ class Relay:
         self._now = 0
         self._beat = 0
         self._hello_due = random.randrange(config.hello_ticks)
+        # Whether the next hello was planned while no item was live.
+        self._is_hello_idle = False
         self._present = frozenset(config.robots)
         self._next_topic = ''
 
@@ -109,6 +111,11 @@ class Relay:
     def has_items_to_relay(self) -> bool:
         """Return whether items are waiting to be relayed."""
         return bool(self._store.pending)
+
+    @property
+    def has_items(self) -> bool:
+        """Return whether any item is live."""
+        return any(state.live for state in self._topics.values())
 
     def live_items(self, topic: str) -> dict[str, RelayItem]:
         """Return a topic's live items with their current age, by robot."""
@@ -270,8 +277,11 @@ class Relay:
             self._schedule_relay(item.topic, origin, known, others)
 
     def _store_item(self, item: RelayItem, life: int) -> KnownItem:
-        if life > 0:
-            self._hello_due = min(self._hello_due, self._now + self.hello_ticks)
+        if life > 0 and self._is_hello_idle:
+            # In phase with periodic items, each hello would cross one and look like a loss.
+            self._is_hello_idle = False
+            early_ticks = self._random.randrange(max(1, self.hello_ticks // 2))
+            self._hello_due = self._now + self.hello_ticks - early_ticks
         return self._store.put(item, life, self._now)
 
     def _schedule_relay(
@@ -309,6 +319,7 @@ class Relay:
             # Send a hello soon, so that the new neighbour knows it is heard.
             soon = self._now + self._random.randint(1, 1 + self._jitter_ticks)
             self._hello_due = min(self._hello_due, soon)
+            self._is_hello_idle = False
         for topic, digest in hello.digests:
             if (topic in self._topics or self._wants(topic)) and digest != self.digest(topic):
                 self._schedule_version_vector(topic)
@@ -380,7 +391,7 @@ class Relay:
             if self._topics[topic].vector_due <= self._now:
                 self._send_version_vector(topic)
         if self._hello_due <= self._now:
-            self._send_hello()
+            self._outbox.append(FusionSend(self._next_hello(self._config.idle_ticks), 'hello'))
         sends = self._outbox
         self._outbox = []
         return sends
@@ -443,10 +454,20 @@ class Relay:
         if not state.known:
             del self._topics[topic]
 
-    def _send_hello(self) -> None:
+    def take_idle_hello(self, ticks: int) -> Hello | None:
+        """Return a hello that is due in less than `ticks` now, unless an item is live."""
+        if self.has_items or self._hello_due >= self._now + ticks:
+            return None
+        return self._next_hello(max(ticks, self._config.idle_ticks))
+
+    def _next_hello(self, idle_ticks: int) -> Hello:
+        """Return a hello, and plan the next one."""
         self.neighbours.expire(self._now)
         self._beat += 1
-        hello = Hello(
+        self._is_hello_idle = not self.has_items
+        ticks = max(self.hello_ticks, idle_ticks) if self._is_hello_idle else self.hello_ticks
+        self._hello_due = self._now + ticks
+        return Hello(
             roster=self.neighbours.roster,
             incarnation=self._config.incarnation,
             beat=self._beat,
@@ -454,10 +475,6 @@ class Relay:
             digests=self._digests(),
             signs=() if self.for_voters else self.neighbours.heartbeats_to_relay(self._now),
         )
-        self._outbox.append(FusionSend(hello, 'hello'))
-        has_items = any(state.live for state in self._topics.values())
-        ticks = self.hello_ticks if has_items else max(self.hello_ticks, self._config.idle_ticks)
-        self._hello_due = self._now + ticks
 
     def _digests(self) -> tuple[tuple[str, int], ...]:
         """Return the digests of the next batch of topics, in rotation."""

@@ -22,20 +22,20 @@ the leader, `tracker` describes the followers, and `durability` what the peers h
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, KeysView, KeysView
+from collections.abc import Callable, Iterable, KeysView
 from random import Random
 from typing import Any
 
 from swarm_consensus.core.log.raft import messages
 from swarm_consensus.core.log.raft.config import RaftConfig
 from swarm_consensus.core.log.raft.conflicts import ConflictTracker
+from swarm_consensus.core.log.raft.durability import PeerDurabilityTracker
 from swarm_consensus.core.log.raft.effects import Effects, Send
 from swarm_consensus.core.log.raft.election import Elector
 from swarm_consensus.core.log.raft.entry import Membership, Restored
 from swarm_consensus.core.log.raft.following import LogFollower
 from swarm_consensus.core.log.raft.identity import LogIdentity
 from swarm_consensus.core.log.raft.outsiders import Outsiders
-from swarm_consensus.core.log.raft.durability import PeerDurabilityTracker
 from swarm_consensus.core.log.raft.proposals import ProposalIntake, ProposalTracker
 from swarm_consensus.core.log.raft.quorum import quorum_size
 from swarm_consensus.core.log.raft.reads import ReadTracker
@@ -432,10 +432,15 @@ class Raft:
         """Return whether this robot reaches a quorum, directly or through its leader."""
         state = self._state
         return (
-            self.tracker.is_quorum_active()
-            if state.role is _LEADER
-            else state.has_leader_contact
+            self.tracker.is_quorum_active() if state.role is _LEADER else state.has_leader_contact
         )
+
+    def is_idle(self, applied: int) -> bool:
+        """Return whether the effects can only be messages, given the caller's applied index."""
+        state = self._state
+        if applied != state.log.last_index or state.hard_state_changed or self.transfer.target:
+            return False
+        return not (self._proposals.pending or self._reads.pending or self._changes.pending)
 
     @property
     def lost_log_token(self) -> str:
@@ -491,7 +496,6 @@ class Raft:
     def excluded_by(self) -> str:
         """A robot that holds a log excluding this robot, or '' if there is none."""
         return self._outsiders.excluded_by
-
 
     @property
     def pending_proposals(self) -> KeysView[str]:

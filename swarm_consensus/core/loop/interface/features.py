@@ -133,7 +133,11 @@ class Feature:
         return ()
 
     def ticks_until_due(self, now_ns: int) -> int:
-        """Return the number of ticks, at least 1, until a timer may be due."""
+        """
+        Return the number of ticks, at least 1, until a timer may be due.
+
+        Without input and timers, `on_tick` and `step` run only on the beat (core/loop/beat.py).
+        """
         return NEVER
 
 

@@ -195,7 +195,7 @@ class LeaderPlacement(Feature):
             self._check_links(tenure, now_ns)
 
     def ticks_until_due(self, now_ns: int) -> int:
-        """Return the ticks until the next round; the heartbeats are frequent enough otherwise."""
+        """Return the ticks until the next round; the beat is frequent enough otherwise."""
         if self._round_ns is None:
             return NEVER
         return ticks_until(self._round_ns, now_ns, self._core.config.tick_ns)

@@ -139,6 +139,21 @@ class Probes:
         if now >= self._reconnect_at:
             self._reconnect()
 
+    def align_round(self, ticks: int) -> None:
+        """
+        Begin a round now that is due in less than `ticks`, and move the next one to their end.
+
+        A silent robot is not probed later than without this call.
+        """
+        table = self._table
+        if self._round is not None or self._round_at >= table.now + ticks:
+            return
+        self._begin_round()
+        if self._round is None:
+            heard_at = min((m.heard_at for m in table if m.state.is_member), default=table.now)
+            latest = heard_at + self._config.fresh_ticks + self._config.probe_ticks
+            self._round_at = max(self._round_at, min(table.now + ticks, latest))
+
     def _begin_round(self) -> None:
         now = self._table.now
         table = self._table

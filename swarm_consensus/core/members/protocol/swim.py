@@ -152,6 +152,12 @@ class Swim:
         self._push_pull.step(self._own_claim(MemberState.ALIVE))
         self._collect_effects()
 
+    def align_round(self, ticks: int) -> None:
+        """Move the probe rounds onto the caller's beat, which comes again in `ticks`."""
+        if not self._left:
+            self._probes.align_round(ticks)
+            self._collect_effects()
+
     def on_stall(self) -> None:
         """
         Report that this robot stalled because it got no processor time.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.scale import Scale
 from swarm_consensus.core.loop.interface.agreed_level import AgreedLevel
 from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.members.overlay import crowded_heartbeat_ns
+from swarm_consensus.core.members.overlay import slow_heartbeat_ns
 from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 
@@ -22,15 +22,15 @@ class Announcer:
         self._nonce = core.boot.nonce
         self._scale = Scale.SMALL
 
-    def send_heartbeat(self, now_ns: int) -> None:
-        """Send the heartbeat, if it is due."""
+    def send_heartbeat(self, now_ns: int, period_ns: int = 0) -> None:
+        """Send the heartbeat, if it is due; `period_ns` replaces the time until the next one."""
         if now_ns < self._name_claim.presence_due_ns:
             return
         state_hash = self._agreed.state_hash if self._agreed else 0
         pressure = self._sender.pressure(TrafficClass.BELIEF)
         # On lossy links, the probes after each lost heartbeat would cost more than is saved.
-        is_stretched = self._sender.overlay.is_crowded and not self._sender.links.is_very_lossy
-        period_ns = crowded_heartbeat_ns(self._config) if is_stretched else 0
+        if self._sender.overlay.is_crowded and not self._sender.links.is_very_lossy:
+            period_ns = slow_heartbeat_ns(self._config)
         scale = self._sender.overlay.scale
         if scale is not self._scale:
             self._scale = scale

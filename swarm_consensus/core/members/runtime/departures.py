@@ -64,8 +64,10 @@ class Departures(Feature):
         self._announced_ns[receipt.sender] = now_ns
 
     def ticks_until_due(self, now_ns: int) -> int:
-        """Return 1 while this robot waits for its successor."""
-        return NEVER if self._deadline_ns is None else 1
+        """Return 1 while this robot waits for its successor; a leader also watches departures."""
+        if self._deadline_ns is not None:
+            return 1
+        return self._core.config.heartbeat_ticks if self._leaving_ns else NEVER
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Continue this robot's departure, and update the leader's view."""

@@ -198,6 +198,16 @@ class MembershipService:
             passed, self._remainder = divmod(self._remainder + ticks, self._stretch)
             self._elapsed += passed
 
+    def on_beat(self, ticks: int, now_ns: int) -> None:
+        """Run the probe round now, if it is due before the next beat in `ticks`."""
+        if self._stretch > 1:
+            return
+        if self._elapsed < self._due:
+            self._note_heard(now_ns)
+        self._apply_elapsed_ticks(now_ns)
+        self._swim.align_round(ticks)
+        self._due = self._swim.ticks_until_due()
+
     def on_peer_heard(self, robot: str, incarnation: int, now_ns: int) -> None:
         """Immediately record a frame from a previously absent robot or a newer boot."""
         self._apply_elapsed_ticks(now_ns)

@@ -355,8 +355,10 @@ class Sender:
             voters = set(self.links.voters).difference(audience, self._own)
             if voters:
                 self.offer(reachability, tuple(sorted(voters)))
-        for message in filter(None, (reachability, *waiting.values())):
-            self.offer(message, audience, in_class=TrafficClass.ELECTION)
+        if reachability is not None:
+            self.offer(reachability, audience, in_class=TrafficClass.ELECTION)
+        for message in waiting.values():
+            self.offer(message, audience if to_all else near, in_class=TrafficClass.ELECTION)
 
     def _may_gossip(self) -> bool:
         """Charge a broadcast to the limit of membership gossip, unless that is used up."""

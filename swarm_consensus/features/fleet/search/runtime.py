@@ -161,7 +161,8 @@ class SearchFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the ticks until the next notification."""
-        return ticks_until(self._due_ns, now_ns, self._core.config.tick_ns)
+        is_used = self._site is not None or self._table.searches or self._table.questions
+        return ticks_until(self._due_ns if is_used else None, now_ns, self._core.config.tick_ns)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Notify the scout once its earlier operations have ended."""

@@ -160,6 +160,7 @@ class StopFeature(Feature):
         self._applied_releases = 0
         self._last_notification: StopNotification | None = None
         self._disk_full = False
+        self._watches_majority = True
         self._defers_save = False
         self._routes = StopRoutes(config.robot, core.sender.overlay)
         self._ping_ns = 0
@@ -352,7 +353,8 @@ class StopFeature(Feature):
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """Check whether this robot is still in contact with a majority."""
-        if not self._is_idle:
+        self._watches_majority = not self._is_idle
+        if self._watches_majority:
             self._update_majority_contact(now_ns)
 
     @property
@@ -499,5 +501,8 @@ class StopFeature(Feature):
 
     def ticks_until_due(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""
-        is_busy = self.fleet.is_polling or self._broadcasts.has_timer
-        return 1 if is_busy else self.fleet.ticks_until_due()
+        if self.fleet.is_polling or self._broadcasts.has_timer:
+            return 1
+        ticks = self.fleet.ticks_until_due()
+        # The contact with the majority is checked at each of Raft's heartbeats.
+        return min(ticks, self._config.heartbeat_ticks + 1) if self._watches_majority else ticks

@@ -21,7 +21,7 @@ from swarm_consensus.core.loop.values.events import FrameArrived
 from swarm_consensus.core.radio.keys.dealing import deal
 from swarm_consensus.core.radio.keys.keys import Keys
 from swarm_consensus.core.radio.keys.signing import Signer
-from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.runtime.message_kinds import KINDS, MESSAGES
 from swarm_consensus.core.radio.wire.frame import VERSION, FrameHeader, TrafficClass
 from swarm_consensus.core.radio.wire.hashes import labels_hash, swarm_hash
 from swarm_consensus.simulation.network import Faults
@@ -298,17 +298,15 @@ def test_decided_subject_is_omitted_from_hello_digests() -> None:
         swarm.believe(robot, 0.85, 0.1, 0.05)
     swarm.run(1.0)
     assert all(len(swarm.decisions(robot)) == 1 for robot in swarm.robots)
-    messages: list[object] = []
-    broadcast = swarm.world.broadcast
-
-    def record(sender: str, frames: Sequence[object]) -> None:
-        for each in frames:
-            if each.header.traffic_class == TrafficClass.BELIEF:  # type: ignore[attr-defined]
-                messages.extend(MESSAGES.decode_batch(each.batch))  # type: ignore[attr-defined]
-        broadcast(sender, frames)  # type: ignore[arg-type]
-
-    swarm.world.broadcast = record  # type: ignore[method-assign, assignment]
+    swarm.record_frames()
     swarm.run(2.0)
+    # A hello travels with the heartbeat, in a frame for each peer.
+    messages = [
+        message
+        for each in swarm.frames
+        for message in MESSAGES.decode_batch(each.frame.batch)
+        if KINDS[type(message)].traffic_class is TrafficClass.BELIEF
+    ]
     assert {type(message).__name__ for message in messages} == {'Hello'}
     assert not any(message.digests for message in messages)  # type: ignore[attr-defined]
-    assert len(messages) <= 3 * (2 * SECOND // (500 * MILLISECOND) + 1)
+    assert len(messages) <= 3 * 2 * (2 * SECOND // (500 * MILLISECOND) + 1)

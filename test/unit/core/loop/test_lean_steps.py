@@ -22,7 +22,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 DECISIONS = 30
 COUNTED = tuple(str(Path(package.__file__).parent) for package in (core, features))
-CALLS_MAX = {'idle second': 21_000, 'write': 1_700, 'decision': 3_750}
+CALLS_MAX = {'idle second': 10_000, 'write': 1_700, 'decision': 3_750}
 
 
 def work_per_decision(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:

@@ -58,7 +58,8 @@ def test_frames_for_other_robots_are_counted_and_do_not_step_features(
     runtime.step([])
     assert stepped.pop()
     runtime.sleep_ns()
-    runtime._parts.timer._wake_ns = runtime._parts.clock.now_ns() + due_in_ns
+    timer = runtime._parts.timer
+    timer._wake_ns = timer._rest_until_ns = runtime._parts.clock.now_ns() + due_in_ns
     header = FrameHeader(VERSION, 0, swarm_hash('zoo'), 'r2', 'r3', 1, 1, 1)
     assert runtime.step([FrameArrived(header, presence())]) == []
     assert len(stepped) == steps
