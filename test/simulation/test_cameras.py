@@ -233,7 +233,7 @@ def return_is_explained_by_old_evidence(patch: pytest.MonkeyPatch) -> None:
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
-    steady_scene_flips_the_decision: (2474, 'steady answer'),
+    steady_scene_flips_the_decision: (41, 'steady answer'),
     same_answer_is_decided_again: (65, 'no writes'),
     decision_outlives_its_evidence: (5, 'expiry'),
     expiry_is_not_published: (2018, 'topic'),

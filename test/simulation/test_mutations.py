@@ -86,7 +86,7 @@ RECORDED = {
     'truncation_without_conflict': Recorded(457, ('Weather',)),
     'no_log_check_on_vote': Recorded(49, ('Cuts',)),
     'read_without_a_round': Recorded(21, ('Transfers',)),
-    'read_before_a_commit_of_the_term': Recorded(182, ('Transfers', 'Weather')),
+    'read_before_a_commit_of_the_term': Recorded(608, ('Transfers', 'Weather')),
     'acknowledgement_before_sync': Recorded(9, ('Crashes',)),
     'no_match_check_on_append': Recorded(640, ('Cuts', 'Crashes')),
     'two_votes_in_a_term': Recorded(1, ('Cuts',)),

@@ -25,4 +25,4 @@ def test_checker_finds_a_planted_mistake(mistake, monkeypatch):
         monkeypatch.setattr(zone_fusion, 'fuse_cells', lambda rows: rows.min(keepdims=True))
         monkeypatch.setattr(zone_fusion, 'unseen_cells', lambda rows: np.zeros(1, bool))
     with pytest.raises(UnseenZoneError):
-        ZoneRun(2).run()
+        ZoneRun(3).run()

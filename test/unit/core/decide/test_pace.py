@@ -67,8 +67,18 @@ def test_three_cameras_at_30_hz_are_never_held_back():
 @pytest.mark.slow
 def test_fast_network_soon_carries_every_belief():
     swarm = flickering(8, 30)
-    assert packets_per_s(swarm, 1) < 8 * 7 * 30
-    swarm.run(3)
+    swarm.record_frames()
+
+    def items_in_a_second():
+        swarm.frames.clear()
+        swarm.run(1)
+        messages = (one for each in swarm.frames for one in MESSAGES.decode_batch(each.frame.batch))
+        items = (item for each in messages if isinstance(each, Items) for item in each.items)
+        return len({(item.origin, item.version) for item in items})
+
+    at_first = items_in_a_second()
+    swarm.run(2)
+    assert items_in_a_second() > 1.1 * at_first
     assert packets_per_s(swarm, 1) > 8 * 7 * 30
 
 

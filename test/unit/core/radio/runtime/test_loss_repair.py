@@ -99,16 +99,20 @@ def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss
 
 @pytest.mark.slow
 def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
-    plain = bytes_of_decisions(started(robots=3, loss_repair=False))
+    # The span has many beats, whose phase would otherwise matter.
+    without_repair = started(robots=3, loss_repair=False)
+    plain = bytes_of_decisions(without_repair, 40)
     swarm = started(robots=3)
-    assert bytes_of_decisions(swarm) < 1.03 * plain
+    assert bytes_of_decisions(swarm, 40) < 1.03 * plain
     set_radio(swarm, loss=0.3)
     swarm.run(4)
-    assert bytes_of_decisions(swarm) > 1.2 * plain
+    assert bytes_of_decisions(swarm, 40) > 1.2 * plain
     set_radio(swarm, loss=0.0)
     lossy = [swarm.runtime(robot)._core.sender.links.lossy for robot in swarm.robots]
     swarm.run_until(lambda: not any(lossy), seconds=120, step_s=1)
-    assert bytes_of_decisions(swarm) < 1.03 * plain
+    # Both spans then have the same messages of long periods.
+    without_repair.run_to(swarm.now_s)
+    assert bytes_of_decisions(swarm, 40) < 1.03 * bytes_of_decisions(without_repair, 40)
 
 
 @pytest.mark.slow
