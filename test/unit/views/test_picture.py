@@ -322,7 +322,7 @@ def test_safety_violations_raise_alarms(swarm: VirtualSwarm) -> None:
     picture.tell_status(
         replace(second, leader='r2', applied_index=first.applied_index, applied_digest='other'), 0
     )
-    picture.tell_status(replace(status_of(swarm, 'r3'), lost=True), 0)
+    picture.tell_status(replace(status_of(swarm, 'r3'), leader='r1', lost=True), 0)
     alarms = picture.look(0).alarms
     assert f'term {first.term} has several leaders: r1, r2' in alarms
     assert f'the logs differ at index {first.applied_index}: r1 against r2' in alarms

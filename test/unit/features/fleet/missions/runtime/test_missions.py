@@ -193,7 +193,8 @@ def test_partitioned_worker_is_replaced_and_fenced() -> None:
     assert len(stopped) <= 1
     swarm.world.network.heal()
     swarm.run(3)
-    assert len(set(swarm.digests().values())) == 1
+    # The time in the log advances, so statuses of different moments would differ.
+    assert len({swarm.runtime(robot).state.digest for robot in swarm.robots}) == 1
     assert result(missions.events('m')) == b'[0,1,2,3,4,5,6,7,8,9]'
     started = [e for e in missions.events('m') if isinstance(e, ActivityStarted)]
     assert len(started) - 10 == len(
