@@ -3,8 +3,5 @@ swarm: lookout
 robots: 3
 inference:
   - model: package://swarm_consensus/models/object_detector.onnx
-    topic: image                 # in the namespace of each robot
 subjects:
-  barrel:
-    detect: barrel               # the answer is `present` or `absent`
-    same_place: true             # all look at one place, so a majority of them is enough
+  barrel: {detect: barrel}       # the answer is `present` or `absent`

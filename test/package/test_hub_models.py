@@ -197,8 +197,9 @@ def test_the_export_of_getting_started_recognises_a_photograph(
     torch_python = python_for('hub_models')
     page = repository / 'docs' / 'getting-started.md'
     monkeypatch.chdir(tmp_path)
-    run(torch_python, '-c', examples(page, 'python')[0])
-    init = next(line for line in shell_commands(page) if line.startswith('swarm init'))
+    (export,) = (each for each in examples(page, 'python') if each.startswith('# export_model'))
+    run(torch_python, '-c', export)
+    (init,) = (line for line in shell_commands(page) if '--model resnet18.onnx' in line)
     # scikit-image has no photograph of fruit, so the subject gets one more label.
     assert main(shlex.split(init.replace('--select ', '--select espresso,'))[1:]) == 0
     photos = run(torch_python, '-c', 'import skimage.data; print(skimage.data.__path__[0])')

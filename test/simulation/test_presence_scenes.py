@@ -11,7 +11,7 @@ from swarm_testing.simulations.presence import FILES, generated_scene, recorded_
 
 from swarm_consensus.operations.calibration.subscriber import ABSENT, NEITHER, PRESENT, time_figures
 
-README_KEYS, SMALLEST_KEYS = FILES.values()
+SAME_PLACE_KEYS, SMALLEST_KEYS = FILES.values()
 VISITS = 2
 
 
@@ -19,12 +19,12 @@ VISITS = 2
 @pytest.mark.parametrize(
     ('rate_hz', 'hidden_from', 'keys'),
     [
-        (2, 2, README_KEYS),
+        (2, 2, SAME_PLACE_KEYS),
         (2, 0, SMALLEST_KEYS),
         (5, 2, SMALLEST_KEYS),
-        (5, 2, f'{README_KEYS}, level: fused'),
-        (5, 2, f'{README_KEYS}, level: agreed'),
-        pytest.param(30, 2, README_KEYS, marks=pytest.mark.slow),
+        (5, 2, f'{SAME_PLACE_KEYS}, level: fused'),
+        (5, 2, f'{SAME_PLACE_KEYS}, level: agreed'),
+        pytest.param(30, 2, SAME_PLACE_KEYS, marks=pytest.mark.slow),
     ],
 )
 def test_program_follows_each_visit_without_a_false_all_clear(

@@ -32,7 +32,9 @@ def test_program_of_the_readme_follows_the_images_and_waits_without_them(
     _, *decide = readme_command('swarm decide barrel --why --robot robot_1')
     code, printed, error = swarm(*decide, '--timeout', str(WAIT_S))
     assert code == 0, error
-    # A majority is enough to decide, so the evidence of one robot may be missing.
-    assert printed.startswith('barrel: DECIDED ') and printed.count(' agrees: ') >= 2, printed
+    # One sure robot is enough for `present`, and `absent` needs all.
+    agreeing_min = 3 if printed.startswith('barrel: DECIDED absent') else 1
+    assert printed.startswith('barrel: DECIDED '), printed
+    assert printed.count(' agrees: ') >= agreeing_min, printed
     assert feed.interrupt() == 130
     wait_until(lambda: program.output.rstrip().endswith('no reliable answer: wait'))

@@ -30,7 +30,7 @@ from swarm_consensus.simulation.robot_settings import settings_of
 SUBJECT = 'person'
 # The keys of the subject in each swarm.yaml.
 FILES = {
-    "the README's file": 'detect: person, same_place: true',
+    'with same_place': 'detect: person, same_place: true',
     'the smallest file': 'detect: person',
 }
 # No answer is expected this soon after the first image.
