@@ -10,8 +10,8 @@ include_patterns = [
     'bench/results/*.md',
     'docs/*',
     'models/*.md',
-    'swarm_consensus/core/decide/README.md',
-    'swarm_consensus/features/**/README.md',
+    'swarm_consensus/**/README.md',
+    'test/README.md',
 ]
 exclude_patterns = ['.*', 'build', 'install', 'log']
 

@@ -1,8 +1,8 @@
 """
 The archive of a backup: a tar file whose last member is the checksum of all bytes before it.
 
-docs/backup.md describes the format. `Archive` verifies all of it before it returns anything,
-except for the content of the robots' files (damage.py).
+features/admin/backup/README.md has the format. `Archive` verifies it all before it returns
+anything, except for the content of the robots' files (damage.py).
 """
 
 from __future__ import annotations

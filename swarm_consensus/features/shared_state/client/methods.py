@@ -45,8 +45,8 @@ class SharedState(ClientMethods):
 
     A change is acknowledged once it is durable on the queried robot, regardless of connectivity;
     the other robots receive it immediately or when they reconnect. Concurrent changes are merged by
-    each type's rules (docs/shared-state.md), with the same result everywhere. A key can hold one value of
-    each type.
+    each type's rules (docs/shared-state.md), with the same result everywhere. A key can hold one
+    value of each type.
 
     Each change is applied once, however often it is sent; after UNKNOWN, retry it with the same
     request id.
