@@ -192,7 +192,9 @@ def main() -> int:
     except (_rclpy.RCLError, OSError) as error:
         print(*str(error).partition(', at ')[0].split(), flush=True)
         return 1
-    print(READY, flush=True)
+    # If the parent has ended meanwhile, its closed sockets end this process below.
+    with suppress(BrokenPipeError):
+        os.write(sys.stdout.fileno(), f'{READY}\n'.encode())
     closed = threading.Event()
     arguments = topics, outgoing, message_bytes_max(settings.frame_bytes_max), closed
     threading.Thread(target=_publish_frames, args=arguments, daemon=True).start()
