@@ -203,6 +203,7 @@ class Orders:
         self._body = body
         self._award = 0
         self._task: Task | None = None
+        self._order = TaskOrder.GO, ''
         self._publisher = node.create_publisher(TaskOrder, 'task_order', 20)
         node.create_subscription(WorkerState, 'worker', self.states.append, 10)
         node.create_service(ReportTask, 'report_task', self._report)
@@ -222,6 +223,7 @@ class Orders:
         """Award a task to the robot."""
         self._award += 1
         self._task = Task(task=name, x=x_m, **fields)
+        self._order = TaskOrder.GO, ''
         self._go()
 
     def move(self, x_m: float) -> None:
@@ -231,8 +233,9 @@ class Orders:
         self._go()
 
     def stop(self, reason: str = 'it was cancelled') -> None:
-        """Tell the robot to stop."""
-        self._say(TaskOrder.STOP, reason)
+        """Tell the robot to stop, until it reports. A repeated GO would take that back."""
+        self._order = TaskOrder.STOP, reason
+        self._go()
 
     def _read(self, request: Range.Request, response: Range.Response) -> Range.Response:
         """Respond with the task's name as its data."""
@@ -243,7 +246,7 @@ class Orders:
 
     def _go(self) -> None:
         if self._task is not None:
-            self._say(TaskOrder.GO, '')
+            self._say(*self._order)
 
     def _say(self, order: int, reason: str) -> None:
         assert self._task is not None
