@@ -52,7 +52,7 @@ class Beat:
         is_slow = is_quiet and self._may_slow_down(now_ns)
         period_ns = slow_heartbeat_ns(config) if is_slow else config.presence_period_ns
         ticks = max(1, period_ns // config.tick_ns)
-        # Counted from the start of this tick, so that the next beat is at the start of one.
+        # Align the next beat with a tick boundary; otherwise it would be one tick late.
         late_ns = (now_ns - self._core.boot.time_ns) % config.tick_ns
         period_ns = ticks * config.tick_ns - late_ns
         self._evidence.on_beat(self._core.sender, ticks)

@@ -185,7 +185,7 @@ class FrameReceiver:
         return is_lossy or self._core.raft.has_effects
 
     def _has_state_to_compare(self, heartbeats: Iterable[object]) -> bool:
-        """Return whether heartbeats tell of items, of distant robots, or of other agreements."""
+        """Return whether heartbeats carry digests, relayed heartbeats or a different state hash."""
         for message in heartbeats:
             if type(message) is Hello and (message.digests or message.signs):
                 return True
@@ -294,7 +294,7 @@ class FrameReceiver:
         if self._name_claim.probing:
             return
         if not self._sender.overlay.large:
-            # It gets no direct frames, and would take this robot for dead between the broadcasts.
+            # An unlisted robot gets only broadcasts, and would time out between the rare ones.
             self._name_claim.must_broadcast = True
         message = self._admission.due_notification(robot, now_ns)
         if message is not None:

@@ -25,7 +25,7 @@ class LoopTimer:
     The ticks and the wake-up time of one robot's loop.
 
     :param silence_watches: the features whose timers move with each heartbeat that arrives.
-    :ivar is_quiet: whether the periodic work has run since the last input that was no heartbeat.
+    :ivar is_quiet: whether the periodic work has run since the last input other than a heartbeat.
     :ivar planned_ticks: length of the planned sleep; 1 if the loop has not slept since a tick.
     """
 
@@ -109,7 +109,7 @@ class LoopTimer:
         return self._parts_tick is not None and now_ns < self._rest_until_ns
 
     def end_rest(self) -> None:
-        """Record an input that is no heartbeat."""
+        """Record an input other than a heartbeat."""
         self.is_quiet = False
         self._has_news = True
 
@@ -141,6 +141,7 @@ class LoopTimer:
         raft_ticks = NEVER
         if ticks > 1 and not core.log_members.is_guest:
             raft_ticks = core.raft.ticks_until_due()
+        # A busy robot wakes at the next tick anyway, so it skips the other timers.
         if raft_ticks == 1 and not self.is_quiet:
             ticks = 1
         if ticks > 1:

@@ -240,7 +240,7 @@ class Neighbours:
             (signs.told_at, place, signs)
             for robot, signs in self._heartbeats.items()
             if (signs.incarnation, signs.beat) > signs.told
-            # The receiver takes it for a recent one, and would count a lost robot for longer.
+            # Relaying a stale heartbeat would restart the receiver's timeout for that robot.
             and now - signs.at < self._near_ticks
             and (place := self.indexes[robot]) < len(self.robots)
             and not everybody_hears >> place & 1

@@ -278,7 +278,7 @@ class Relay:
 
     def _store_item(self, item: RelayItem, life: int) -> KnownItem:
         if life > 0 and self._is_hello_idle:
-            # In phase with periodic items, each hello would cross one and look like a loss.
+            # Add jitter: a hello sent while an item is in flight causes a needless repair.
             self._is_hello_idle = False
             early_ticks = self._random.randrange(max(1, self.hello_ticks // 2))
             self._hello_due = self._now + self.hello_ticks - early_ticks
@@ -455,7 +455,7 @@ class Relay:
             del self._topics[topic]
 
     def take_idle_hello(self, ticks: int) -> Hello | None:
-        """Return a hello that is due in less than `ticks` now, unless an item is live."""
+        """Return the next hello early, if it is due within `ticks` and no item is live."""
         if self.has_items or self._hello_due >= self._now + ticks:
             return None
         return self._next_hello(max(ticks, self._config.idle_ticks))

@@ -141,7 +141,7 @@ class Probes:
 
     def align_round(self, ticks: int) -> None:
         """
-        Begin a round now that is due in less than `ticks`, and move the next one to their end.
+        Start the next round now if it is due within `ticks`; delay the following one by as much.
 
         A silent robot is not probed later than without this call.
         """

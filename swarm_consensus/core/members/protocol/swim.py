@@ -153,7 +153,7 @@ class Swim:
         self._collect_effects()
 
     def align_round(self, ticks: int) -> None:
-        """Move the probe rounds onto the caller's beat, which comes again in `ticks`."""
+        """Align the probe rounds with the caller's periodic timer, next due in `ticks`."""
         if not self._left:
             self._probes.align_round(ticks)
             self._collect_effects()

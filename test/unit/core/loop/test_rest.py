@@ -94,7 +94,7 @@ def test_resting_swarm_replaces_its_leader_and_misses_it_in_time(seed):
     assert swarm.now_s - crashed_s < 2.4
 
 
-def test_resting_leader_reports_the_loss_of_its_quorum_within_a_heartbeat():
+def test_resting_leader_reports_the_loss_of_its_quorum_after_the_election_timeout():
     swarm = idle_swarm()
     leader = swarm.leader
     for robot in set(swarm.robots) - {leader}:

@@ -110,7 +110,7 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
     set_radio(swarm, loss=0.0)
     lossy = [swarm.runtime(robot)._core.sender.links.lossy for robot in swarm.robots]
     swarm.run_until(lambda: not any(lossy), seconds=120, step_s=1)
-    # Both spans then have the same messages of long periods.
+    # Measure both swarms at the same time, so that both include the rare periodic messages.
     without_repair.run_to(swarm.now_s)
     assert bytes_of_decisions(swarm, 40) < 1.03 * bytes_of_decisions(without_repair, 40)
 
