@@ -7,11 +7,11 @@ from collections.abc import Sequence
 from swarm_consensus.core.base.records import INDEX_GAP, Record
 from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.log.raft.entry import HardState, Membership, Snapshot, SnapshotMark
-from swarm_consensus.core.storage.generation import Generation, GenerationRecord
 from swarm_consensus.core.log.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.log.state.replicated import ReplicatedState
 from swarm_consensus.core.log.state.snapshots import encode_state
 from swarm_consensus.core.log.state.storage_format import STORAGE_FORMAT
+from swarm_consensus.core.storage.generation import Generation, GenerationRecord
 from swarm_consensus.core.storage.port import Storage
 
 # The old generation may have used later terms.

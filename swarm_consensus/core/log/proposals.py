@@ -18,11 +18,11 @@ from swarm_consensus.core.base.reasons import TOO_MANY_WAIT
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.raft import Raft
-from swarm_consensus.core.loop.values.config import RuntimeConfig
-from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.log.request_ids import RequestIds
 from swarm_consensus.core.log.state.commands import AnyCommand
 from swarm_consensus.core.log.state.replicated import Outcome, ReplicatedState
+from swarm_consensus.core.loop.values.config import RuntimeConfig
+from swarm_consensus.core.loop.values.events import Output
 from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.wire.errors import EncodeError
 

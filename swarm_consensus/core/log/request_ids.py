@@ -1,4 +1,4 @@
-"""Request ids of this robot's own proposals, with one session per boot (core/log/state/sessions.py)."""
+"""Request ids of this robot's proposals, with one session per boot (state/sessions.py)."""
 
 from __future__ import annotations
 

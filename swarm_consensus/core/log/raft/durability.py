@@ -17,8 +17,8 @@ from swarm_consensus.core.log.raft.changes import robot_of_token
 from swarm_consensus.core.log.raft.entry import Restored
 from swarm_consensus.core.log.raft.following import LogFollower
 from swarm_consensus.core.log.raft.messages import VoteReply, VoteRequest
-from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.state import RaftState
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 
 
 @value

@@ -12,8 +12,13 @@ from swarm_consensus.core.log.raft.conflicts import ConflictTracker
 from swarm_consensus.core.log.raft.effects import Send
 from swarm_consensus.core.log.raft.entry import EntryKind, Membership
 from swarm_consensus.core.log.raft.learners import ACK_APPENDS
-from swarm_consensus.core.log.raft.messages import AppendEntries, AppendReply, Heartbeat, HeartbeatReply
-from swarm_consensus.core.log.raft.state import RaftHost, RaftState
+from swarm_consensus.core.log.raft.messages import (
+    AppendEntries,
+    AppendReply,
+    Heartbeat,
+    HeartbeatReply,
+)
+from swarm_consensus.core.log.raft.state import RaftState
 from swarm_consensus.core.log.raft.status import Drop, Role
 
 _CONFIG = EntryKind.CONFIG

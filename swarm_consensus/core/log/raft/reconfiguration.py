@@ -38,7 +38,12 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.log.raft.changes import begin_change, change_error, has_members, leave_joint
+from swarm_consensus.core.log.raft.changes import (
+    begin_change,
+    change_error,
+    has_members,
+    leave_joint,
+)
 from swarm_consensus.core.log.raft.effects import ChangeEnd, ChangeResult, Send
 from swarm_consensus.core.log.raft.entry import Entry, Membership
 from swarm_consensus.core.log.raft.messages import ChangeReply, ChangeRequest, TimeoutNow
@@ -237,10 +242,7 @@ class Reconfigurer:
         """Return a readable reason why these voters cannot commit now, or '' if they can."""
         state = self._state
         tracker = self._tracker
-        live = {
-            state.robot,
-            *(peer.robot for peer in tracker.followers if tracker.is_live(peer)),
-        }
+        live = {state.robot, *(peer.robot for peer in tracker.followers if tracker.is_live(peer))}
         heard = [voter for voter in voters if voter in live]
         if len(heard) < majority(len(voters)):
             names = ', '.join(heard) or 'none'

@@ -17,7 +17,6 @@ from swarm_consensus.core.log.raft.changes import TOKEN_BYTES_MAX, encode_member
 from swarm_consensus.core.log.raft.config import ENTRY_OVERHEAD_BYTES, NUMBER_MAX
 from swarm_consensus.core.log.raft.effects import Send
 from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Membership
-from swarm_consensus.core.log.raft.learners import PATIENCE, Learners
 from swarm_consensus.core.log.raft.messages import (
     AppendEntries,
     AppendReply,
@@ -26,7 +25,7 @@ from swarm_consensus.core.log.raft.messages import (
     Message,
 )
 from swarm_consensus.core.log.raft.progress import Flow, FollowerProgress
-from swarm_consensus.core.log.raft.quorum import Tally, majority_value, tally, voter_groups
+from swarm_consensus.core.log.raft.quorum import Tally, tally
 from swarm_consensus.core.log.raft.state import RaftHost, RaftState
 from swarm_consensus.core.log.raft.status import Drop, Role
 from swarm_consensus.core.log.raft.tracker import ProgressTracker

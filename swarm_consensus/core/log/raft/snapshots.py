@@ -113,9 +113,7 @@ class SnapshotSender:
         trailing = self._config.trailing_entries
         first = index + 1 - trailing
         source = self._source
-        if source is None or not any(
-            self._is_receiving(peer) for peer in self._tracker.followers
-        ):
+        if source is None or not any(self._is_receiving(peer) for peer in self._tracker.followers):
             return first
         # Keep the entries after the snapshot being sent, or its receivers would need another one.
         return max(min(first, source.index + 1), index + 1 - TRAILING_FACTOR_SENDING * trailing)

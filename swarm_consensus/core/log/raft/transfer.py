@@ -32,7 +32,7 @@ from swarm_consensus.core.base.backoff import Backoff
 from swarm_consensus.core.log.raft.config import HANDOVER_TIMEOUTS, HANDOVER_TIMEOUTS_MAX
 from swarm_consensus.core.log.raft.effects import TransferEnd, TransferResult
 from swarm_consensus.core.log.raft.messages import TimeoutNow
-from swarm_consensus.core.log.raft.progress import Flow, FollowerProgress
+from swarm_consensus.core.log.raft.progress import Flow
 from swarm_consensus.core.log.raft.quorum import voter_groups
 from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.state import RaftHost, RaftState

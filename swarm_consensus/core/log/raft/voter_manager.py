@@ -31,8 +31,8 @@ from swarm_consensus.core.log.raft.entry import Membership
 from swarm_consensus.core.log.raft.progress import Flow, FollowerProgress
 from swarm_consensus.core.log.raft.quorum import majority
 from swarm_consensus.core.log.raft.reconfiguration import Reconfigurer
-from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.state import RaftHost, RaftState
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.transfer import LeaderTransfer
 
 

@@ -18,20 +18,20 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.health.finding_kinds import LOGS_DIFFER
+from swarm_consensus.core.log.raft.status import LogConflict
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.core.members.messages import (
     DIFFERING_PEERS_MAX,
     LogGivenUp,
     LogsDiffer,
     PeerBoot,
 )
-from swarm_consensus.core.log.raft.status import LogConflict
-from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.loop.interface.features import Feature
-from swarm_consensus.core.loop.values.events import Notice, Output
-from swarm_consensus.core.storage.errors import StorageFull
-from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.guard import Receipt
+from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.wire.hashes import swarm_hash
+from swarm_consensus.core.storage.errors import StorageFull
 
 # The period of the reports in a small swarm, and for how many periods one halts its receiver.
 PERIOD_NS = SECOND // 2

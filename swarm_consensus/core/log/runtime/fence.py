@@ -15,6 +15,16 @@ from typing import Any
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import FENCED, OTHER_GENERATION, RECOVERY_UNCONFIRMED
+from swarm_consensus.core.log.fence_messages import GenerationNews
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.features import Feature
+from swarm_consensus.core.loop.values.events import FrameArrived, Notice, Output, RestartRequired
+from swarm_consensus.core.radio.runtime.message_kinds import GENERATION_NEWS
+from swarm_consensus.core.radio.wire.codec import Codec
+from swarm_consensus.core.radio.wire.errors import MalformedError
+from swarm_consensus.core.radio.wire.frame import STATION_INCARNATION, FrameHeader, direct_receiver
+from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, recovery_hash, swarm_hash
+from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.storage.generation import (
     Generation,
     GenerationRecord,
@@ -22,16 +32,6 @@ from swarm_consensus.core.storage.generation import (
     join_command,
     stored_generation,
 )
-from swarm_consensus.core.log.fence_messages import GenerationNews
-from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.loop.interface.features import Feature
-from swarm_consensus.core.radio.runtime.message_kinds import GENERATION_NEWS
-from swarm_consensus.core.loop.values.events import FrameArrived, Notice, Output, RestartRequired
-from swarm_consensus.core.storage.folder import is_valid_name
-from swarm_consensus.core.radio.wire.codec import Codec
-from swarm_consensus.core.radio.wire.errors import MalformedError
-from swarm_consensus.core.radio.wire.frame import STATION_INCARNATION, FrameHeader, direct_receiver
-from swarm_consensus.core.radio.wire.hashes import FENCED_MARK, recovery_hash, swarm_hash
 
 # The news is repeated at growing intervals, since a robot of a restored copy never reacts.
 REPEAT_NS_MIN = SECOND // 10

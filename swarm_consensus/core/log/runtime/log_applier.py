@@ -11,15 +11,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 
-from swarm_consensus.core.decide.values.types import Command, Decision
-from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
 from swarm_consensus.core.decide.runtime.forgetting import Forgetting
+from swarm_consensus.core.decide.values.types import Command, Decision
+from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Snapshot
 from swarm_consensus.core.log.runtime.log_results import LogResults
 from swarm_consensus.core.log.runtime.snapshot_taker import SnapshotTaker
 from swarm_consensus.core.log.runtime.state_limits import StateLimits
-from swarm_consensus.core.log.raft.entry import Entry, EntryKind, Snapshot
-from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.core.log.state.commands import (
     AnyCommand,
     ForgetCommand,
@@ -34,6 +31,9 @@ from swarm_consensus.core.log.state.snapshots import (
     restore_state,
 )
 from swarm_consensus.core.log.state.storage_format import ApplyRules, newer_format_reason
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.values.events import Notice, Output
 from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.core.radio.wire.errors import MalformedError
 

@@ -2,16 +2,25 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.base.reasons import NOT_LEADER, TOO_MANY_PROPOSALS, TRANSFERRING
-from swarm_consensus.core.base.reasons import TOO_LARGE
-from swarm_consensus.core.decide.values.types import Decision, Status
-from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
-from swarm_consensus.core.log.raft.effects import ProposalOutcome, ProposalResult, ReadResult, Refusal
-from swarm_consensus.core.log.raft.entry import Entry
-from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.base.reasons import (
+    NOT_LEADER,
+    TOO_LARGE,
+    TOO_MANY_PROPOSALS,
+    TRANSFERRING,
+)
 from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.decide.values.types import Decision, Status
+from swarm_consensus.core.log.raft.effects import (
+    ProposalOutcome,
+    ProposalResult,
+    ReadResult,
+    Refusal,
+)
+from swarm_consensus.core.log.raft.entry import Entry
+from swarm_consensus.core.log.state.replicated import Applied
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.values.events import Output
 
 # Enum member lookup is relatively slow, and this code runs for every proposal.
 _COMMITTED = ProposalOutcome.COMMITTED

@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
-from swarm_consensus.core.members.leader.leadership_transfers import LeadershipTransfers
-from swarm_consensus.core.log.runtime.log_applier import LogApplier, LogDecoder
-from swarm_consensus.core.log.runtime.log_results import LogResults
-from swarm_consensus.core.members.runtime.voter_changes import VoterChanges
 from swarm_consensus.core.log.raft.effects import Effects
 from swarm_consensus.core.log.raft.status import Role
-from swarm_consensus.core.loop.interface.core import Core
-from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.log.runtime.log_applier import LogApplier, LogDecoder
+from swarm_consensus.core.log.runtime.log_results import LogResults
 from swarm_consensus.core.log.state.commands import TimeCommand
 from swarm_consensus.core.log.state.replicated import Event
+from swarm_consensus.core.loop.interface.core import Core
+from swarm_consensus.core.loop.interface.feature_loader import FeatureSet
+from swarm_consensus.core.loop.values.events import Output
+from swarm_consensus.core.members.leader.leadership_transfers import LeadershipTransfers
+from swarm_consensus.core.members.runtime.voter_changes import VoterChanges
 from swarm_consensus.core.radio.wire.frame import TrafficClass
 
 # Enum member lookup is relatively slow, and this code runs in every step.

@@ -12,18 +12,18 @@ from collections.abc import Iterable
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.finding_kinds import SNAPSHOT_FAILED
-from swarm_consensus.core.log.runtime.state_limits import StateLimits
 from swarm_consensus.core.log.raft.chunks import new_digest
 from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.log.raft.entry import SnapshotPart
+from swarm_consensus.core.log.raft_settings import SNAPSHOT_BYTES_MAX
+from swarm_consensus.core.log.runtime.state_limits import StateLimits
+from swarm_consensus.core.log.state.snapshots import STEP_WORK, encode_state_in_steps
 from swarm_consensus.core.loop.interface.core import Core
 from swarm_consensus.core.loop.interface.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.log.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.loop.values.events import Output
-from swarm_consensus.core.log.state.snapshots import STEP_WORK, encode_state_in_steps
-from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.radio.wire.errors import EncodeError
 from swarm_consensus.core.radio.wire.stepwise import Steps, advance
+from swarm_consensus.core.storage.errors import StorageFull
 
 PART_BYTES = 512 << 10
 # Pause between two measurements of a state that may be full.

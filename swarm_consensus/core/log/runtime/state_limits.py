@@ -20,10 +20,10 @@ from swarm_consensus.core.health.finding_kinds import (
     STATE_FILLING,
     STATE_FULL,
 )
-from swarm_consensus.core.loop.interface.features import Feature
 from swarm_consensus.core.log.raft_settings import SNAPSHOT_BYTES_MAX, STATE_BYTES_MAX
 from swarm_consensus.core.log.state.commands import AnyCommand
 from swarm_consensus.core.log.state.replicated import ReplicatedState
+from swarm_consensus.core.loop.interface.features import Feature
 from swarm_consensus.core.radio.wire.codec import Codec
 
 # Shares of the limits from which a finding warns.

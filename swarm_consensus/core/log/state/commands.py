@@ -14,9 +14,9 @@ from typing import Annotated, final
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.types import Command
-from swarm_consensus.core.manifest import Manifest, check_unique, manifests, state_adapter
 from swarm_consensus.core.log.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.log.state.storage_format import FORMAT_KEY, ApplyRules
+from swarm_consensus.core.manifest import Manifest, check_unique, manifests, state_adapter
 from swarm_consensus.core.radio.wire.codec import Codec
 from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX as ELAPSED_MS_MAX
 from swarm_consensus.features.keyvalue.protocol.operations import (

@@ -15,7 +15,13 @@ from typing import Generic, TypeVar
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.log.state.seen_ids import BUCKETS, BucketRow, IdPosition, SeenIds, position_in
+from swarm_consensus.core.log.state.seen_ids import (
+    BUCKETS,
+    BucketRow,
+    IdPosition,
+    SeenIds,
+    position_in,
+)
 from swarm_consensus.core.log.state.sessions import (
     SessionAdmission,
     SessionRow,

@@ -25,7 +25,6 @@ from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decide.values.ledger import Ledger, decision_bytes, decision_row
 from swarm_consensus.core.decide.values.types import Command, Decision
-from swarm_consensus.core.manifest import state_adapter
 from swarm_consensus.core.log.state.commands import (
     REPLICATED_TYPES,
     AnyCommand,
@@ -52,6 +51,7 @@ from swarm_consensus.core.log.state.image import Outcome as Outcome
 from swarm_consensus.core.log.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.log.state.sessions import SessionAdmission
 from swarm_consensus.core.log.state.storage_format import FORMAT_KEY, parse_format, rules_of
+from swarm_consensus.core.manifest import state_adapter
 from swarm_consensus.features.keyvalue.protocol.operations import (
     RESERVED_PREFIX,
     Put,

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.simulation.network import Faults
 
 SMALL = {'snapshot_entries': 20, 'trailing_entries': 5}

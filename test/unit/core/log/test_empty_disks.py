@@ -7,10 +7,10 @@ from contextlib import closing
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
-from swarm_consensus.core.decide.values.types import Level, Status
-from swarm_consensus.core.loop.values.events import RestartRequired
-from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.decide.beliefs.messages import DecisionReadResponse
+from swarm_consensus.core.decide.values.types import Level, Status
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
+from swarm_consensus.core.loop.values.events import RestartRequired
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest

@@ -15,24 +15,27 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names
 from swarm_consensus.core.base.records import INDEX_GAP
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decide.values.types import Status
-from swarm_consensus.core.members.messages import VoterChangeResponse
-from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.health.robot.robot_findings import robot_findings
+from swarm_consensus.core.log.fence_messages import GenerationNews
 from swarm_consensus.core.log.founding import found_generation
+from swarm_consensus.core.log.raft.entry import Membership
+from swarm_consensus.core.loop.values.events import FrameArrived, Notice
+from swarm_consensus.core.members.messages import VoterChangeResponse
+from swarm_consensus.core.radio.framer import Framer
+from swarm_consensus.core.radio.keys.signing import Signer
+from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
+from swarm_consensus.core.radio.wire.frame import FrameCounters
+from swarm_consensus.core.radio.wire.hashes import recovery_hash, swarm_hash
 from swarm_consensus.core.storage.generation import (
     Generation,
     restored_generation,
     stored_generation,
 )
-from swarm_consensus.core.log.fence_messages import GenerationNews
-from swarm_consensus.core.radio.runtime.message_kinds import MESSAGES
-from swarm_consensus.core.loop.values.events import FrameArrived, Notice
-from swarm_consensus.core.health.robot.robot_findings import robot_findings
 from swarm_consensus.core.storage.memory import DurabilityPoint, SimulatedCrash
-from swarm_consensus.core.radio.wire.frame import FrameCounters
-from swarm_consensus.core.radio.framer import Framer
-from swarm_consensus.core.radio.wire.hashes import recovery_hash, swarm_hash
-from swarm_consensus.core.radio.keys.signing import Signer
 from swarm_consensus.features.fleet.fleet_state.state import FleetState
+from swarm_consensus.features.fleet.tasks.messages import TaskRequest
+from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.shared_state.messages import (
@@ -42,9 +45,6 @@ from swarm_consensus.features.shared_state.messages import (
 )
 from swarm_consensus.features.shared_state.protocol.operations import Action, SharedOperation
 from swarm_consensus.features.stop.messages import StopRequest, StopResponse
-from swarm_consensus.features.fleet.tasks.messages import TaskRequest
-from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask
 from swarm_consensus.operations.recovery.plan import RecoveryError, plan_recovery
 from swarm_consensus.operations.recovery.rewriting import join, recover
 from swarm_consensus.operations.recovery.survivors import HeardSurvivors, stored_survivor

@@ -9,13 +9,17 @@ from swarm_testing.deciding_swarm import DecidingSwarm
 from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decide.beliefs.messages import DecisionMade
 from swarm_consensus.core.decide.values import ledger
 from swarm_consensus.core.decide.values.types import ANY_REVISION, Command, Status
 from swarm_consensus.core.log.runtime import snapshot_taker, state_limits
 from swarm_consensus.core.log.state import deduplication, seen_ids, sessions
 from swarm_consensus.core.log.state.commands import REPLICATED_TYPES
-from swarm_consensus.core.log.state.snapshots import encode_state, encode_state_in_steps, restore_state
-from swarm_consensus.core.decide.beliefs.messages import DecisionMade
+from swarm_consensus.core.log.state.snapshots import (
+    encode_state,
+    encode_state_in_steps,
+    restore_state,
+)
 from swarm_consensus.core.radio.wire.schema import Limits
 from swarm_consensus.core.radio.wire.stepwise import advance
 from swarm_consensus.features.admin.backup.messages import BackupRequest, BackupResponse
@@ -24,21 +28,21 @@ from swarm_consensus.features.fleet.dispatch.protocol import journal
 from swarm_consensus.features.fleet.dispatch.protocol.table import PRUNE_EVERY
 from swarm_consensus.features.fleet.fleet_state.layout import StateImage
 from swarm_consensus.features.fleet.fleet_state.state import FleetState
-from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
-from swarm_consensus.features.keyvalue.protocol import leases, store
-from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
 from swarm_consensus.features.fleet.missions.protocol import bounds as missions
 from swarm_consensus.features.fleet.missions.protocol.rows import MissionImage, MissionsImage
-from swarm_consensus.features.rollout.protocol import table as rollout
 from swarm_consensus.features.fleet.routes.protocol import holding
 from swarm_consensus.features.fleet.routes.protocol import operations as routes
 from swarm_consensus.features.fleet.schedules.protocol.table import SCHEDULES_MAX
 from swarm_consensus.features.fleet.search.protocol import table as search
-from swarm_consensus.features.stop.protocol import releases
 from swarm_consensus.features.fleet.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.fleet.tasks.protocol import book
 from swarm_consensus.features.fleet.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.fleet.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
+from swarm_consensus.features.keyvalue.protocol import leases, store
+from swarm_consensus.features.keyvalue.protocol.operations import Delete, Put
+from swarm_consensus.features.rollout.protocol import table as rollout
+from swarm_consensus.features.stop.protocol import releases
 from swarm_consensus.features.tuning import protocol as tuning
 
 TASKS = book.TASKS_MAX + book.ENDED_MAX

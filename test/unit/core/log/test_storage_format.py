@@ -10,7 +10,6 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.values.types import Status
 from swarm_consensus.core.log.raft.effects import Persist
 from swarm_consensus.core.log.raft.entry import Entry, EntryKind, HardState
-from swarm_consensus.core.loop.values.events import Notice, Outdated
 from swarm_consensus.core.log.state.commands import (
     COMMANDS,
     TransactionCommand,
@@ -19,6 +18,7 @@ from swarm_consensus.core.log.state.commands import (
 )
 from swarm_consensus.core.log.state.replicated import new_state
 from swarm_consensus.core.log.state.storage_format import FORMAT_KEY, STORAGE_FORMAT
+from swarm_consensus.core.loop.values.events import Notice, Outdated
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,

@@ -9,7 +9,12 @@ from raft_cluster import Cluster
 
 from swarm_consensus.core.log.raft.changes import encode_membership
 from swarm_consensus.core.log.raft.config import RaftConfig
-from swarm_consensus.core.log.raft.effects import ChangeEnd, ChangeResult, TransferEnd, TransferResult
+from swarm_consensus.core.log.raft.effects import (
+    ChangeEnd,
+    ChangeResult,
+    TransferEnd,
+    TransferResult,
+)
 from swarm_consensus.core.log.raft.entry import Entry, EntryKind, HardState, Membership, Restored
 from swarm_consensus.core.log.raft.errors import InvariantError
 from swarm_consensus.core.log.raft.learners import PATIENCE

@@ -35,8 +35,8 @@ from swarm_consensus.core.log.raft.raft import Raft
 from swarm_consensus.core.log.raft.replication import LogReplicator
 from swarm_consensus.core.log.raft.snapshots import SnapshotSender
 from swarm_consensus.core.log.raft.state import RaftState
-from swarm_consensus.core.log.raft.tracker import ProgressTracker
 from swarm_consensus.core.log.raft.status import Role
+from swarm_consensus.core.log.raft.tracker import ProgressTracker
 
 SEEDS_MAX = 500
 
