@@ -67,6 +67,8 @@ class Reporter:
         # change of the others at the next tick.
         self._leadership: tuple[object, ...] = ()
         self._watched: tuple[object, ...] = ()
+        # The reachable robots at the last report; None if it had no quorum.
+        self._alive_with_quorum: tuple[str, ...] | None = None
         self._due_ns = 0
         self.period_ns = core.config.status_period_ns
 
@@ -86,7 +88,7 @@ class Reporter:
         raft = self._core.raft
         return (
             self._leadership == (raft.role, raft.leader, raft.term)
-            and self._watched[:2] == (self._core.members.alive(now_ns), True)
+            and self._alive_with_quorum == self._core.members.alive(now_ns)
             and raft.has_quorum
         )
 
@@ -117,6 +119,7 @@ class Reporter:
             return
         self._leadership = leadership
         self._watched = watched
+        self._alive_with_quorum = alive if raft.has_quorum else None
         self._due_ns = now_ns + self.period_ns
 
         status = raft.status()
