@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 from dataclasses import replace
 from pathlib import Path
+import sys
 import time
 from typing import TYPE_CHECKING, Any
 
@@ -44,13 +45,9 @@ def run(arguments: argparse.Namespace) -> int:
 
     async def question(client: AsyncioSwarmClient) -> int:
         async def show(decision: Decision) -> int:
-            wanted = (arguments.why or arguments.images) and (decision.answered or decision.expired)
-            begun_s = time.monotonic()
-            why = await _explain(client, arguments, decision) if wanted else None
-            if why and decision.oldest_age_s >= 0.0:
-                # The search for the evidence may take seconds.
-                age_s = decision.oldest_age_s + time.monotonic() - begun_s
-                decision = replace(decision, oldest_age_s=age_s)
+            why = None
+            if (arguments.why or arguments.images) and (decision.answered or decision.expired):
+                decision, why = await _with_explanation(client, arguments, decision)
             code = print_decision(decision, arguments.json, why, follows=arguments.follow)
             if why and arguments.images:
                 from swarm_consensus.views.live.saved_images import save_images
@@ -87,6 +84,28 @@ def _local_decision(arguments: argparse.Namespace) -> Decision | None:
 def _namespaces(arguments: argparse.Namespace) -> dict[str, str]:
     described = arguments.described.robots if arguments.described else ()
     return {robot.name: robot.namespace for robot in described}
+
+
+async def _with_explanation(
+    client: AsyncioSwarmClient, arguments: argparse.Namespace, decision: Decision
+) -> tuple[Decision, Explanation | None]:
+    """Search for the evidence, which may take seconds, and return the decision as of then."""
+    begun_s = time.monotonic()
+    why = await _explain(client, arguments, decision)
+    if arguments.follow:
+        # An expiry or a change follows as the next event.
+        if decision.oldest_age_s >= 0.0:
+            age_s = decision.oldest_age_s + time.monotonic() - begun_s
+            decision = replace(decision, oldest_age_s=age_s)
+        return decision, why
+    reading = await client.read(decision.subject, linearizable=False, timeout=arguments.timeout)
+    present = reading.decision
+    if present is None:
+        raise ValueError(f"the answer on '{decision.subject}' ended during the search; ask again")
+    if present.revision == decision.revision:
+        return present, why
+    print('the answer changed during the search for its evidence; ask again', file=sys.stderr)
+    return present, None
 
 
 async def _explain(

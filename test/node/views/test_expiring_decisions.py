@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from itertools import groupby
 import json
 import os
@@ -27,6 +27,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.swarm_processes import shared_processes
 
+from swarm_consensus.cli import decide
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decide.answers.present_answers import REPEAT_PERIOD_NS
@@ -165,6 +166,26 @@ def test_program_waits_while_its_robot_is_frozen_or_dead_and_follows_again(site)
             watch.cancel()
 
     asyncio.run(scenario())
+
+
+def test_why_prints_the_expiry_of_an_answer_that_ends_during_the_search(site, monkeypatch):
+    subject = 'committed/explained'
+    explain = decide._explain
+
+    async def explain_until_expired(client, *arguments):
+        why = await explain(client, *arguments)
+        seeing.close()
+        async with asyncio.timeout(WAIT_S):
+            while not (await client.read(subject, timeout=WAIT_S)).decision.expired:
+                await asyncio.sleep(0.1)
+        return why
+
+    monkeypatch.setattr(decide, '_explain', explain_until_expired)
+    with ExitStack() as seeing:
+        seeing.enter_context(cameras(site.probe, [subject]))
+        code, out, error = swarm('decide', subject, '--why', *AT)
+    assert (code, out) == (1, '')
+    assert f'{subject}: UNDECIDED: ' in error and 'The evidence that last supported it' in error
 
 
 def test_plain_subscriber_gets_repeats_that_say_how_long_they_are_valid(site):
