@@ -92,15 +92,12 @@ BUSY_SHARE = 0.5
 
 def machine() -> dict[str, Any]:
     """Return a description of this machine."""
-    model = ''
-    cpuinfo = Path('/proc/cpuinfo')
-    if cpuinfo.exists():
-        for line in cpuinfo.read_text().splitlines():
-            if line.startswith('model name'):
-                model = line.partition(':')[2].strip()
-                break
+    lines = (line.partition(':') for line in Path('/proc/cpuinfo').read_text().splitlines())
+    cpu = {name.strip(): text.strip() for name, _, text in lines}
+    # A virtual machine gives processors of very different speeds the same name.
+    clock = f' at {float(cpu["cpu MHz"]) / 1000:.1f} GHz' if 'cpu MHz' in cpu else ''
     return {
-        'cpu': model,
+        'cpu': cpu.get('model name', '') + clock,
         'cores': os.cpu_count(),
         'load_1min': os.getloadavg()[0],
         'system': platform.platform(),

@@ -24,10 +24,13 @@ from bench import etcd_cluster
 from bench.decision import LABELS, Probe
 from bench.rows import median_rows, percentile, row
 from bench.swarm_processes import Robots, loopback
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.members.leader.round_trips import SURVEY_NS
 from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 
 ROBOTS = 5
-SETTLE_S = 3.0
+# The load of the start can begin a survey of the voters' round trips, which is no idle work.
+SETTLE_S = 5.0 + SURVEY_NS / SECOND
 SPAN_S = 20.0
 CPU_GOAL_PERCENT = 4.0
 # Goal for the resident size of consensus_node, as a multiple of a bare rclpy node's.

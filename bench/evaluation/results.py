@@ -17,7 +17,7 @@ PARTS = {
     'decision': (),
     'demo': (),
     'objects_latency': (),
-    'robot_cost': (),
+    'robot_cost': ('etcd',),
     'robot_memory': (),
     'disk_writes': (),
     'accuracy': (),
@@ -97,6 +97,8 @@ COSTS = (
            'idle robot of 5, resident size of consensus_node'),
     Figure('CPU of an idle robot', 'robot_cost',
            'idle robot of 5, CPU of both nodes, median'),
+    Figure('CPU of an idle `consensus_node`', 'robot_cost',
+           'idle robot of 5, mean CPU of consensus_node'),
     *(
         Figure(f'memory of a whole robot, {mode}', 'robot_memory',
                f'whole robot under swarm up, proportional set size, {mode}')
