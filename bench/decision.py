@@ -22,6 +22,8 @@ from bench.swarm_processes import Robots, loopback
 SUBJECTS = 300
 PINGS = 2000
 LABELS = [f'label_{n}' for n in range(10)]
+# One such belief meets the default confidence, so no decision waits for its deadline.
+LOG_LIKELIHOOD = [0.0] + [-6.0] * (len(LABELS) - 1)
 PERIOD_S = 0.02
 # Maximum median latency in DDS round trips, by number of robots.
 GOALS = {3: 16.0, 5: 24.0}
@@ -115,6 +117,8 @@ class Probe:
             self._executor.spin_once(timeout_sec=0.5)
 
     def _on_decision(self, robot: str, message: Any) -> None:
+        if message.status != message.STATUS_DECIDED:
+            return
         with self._changed:
             self._decided.setdefault(message.subject, set()).add(robot)
             self._changed.notify()
@@ -167,7 +171,7 @@ class Probe:
             message.robot = name
             message.subject = subject
             message.labels_hash = self._hash
-            message.log_likelihood = [0.0] + [-4.0] * (len(LABELS) - 1)
+            message.log_likelihood = LOG_LIKELIHOOD
             message.sequence = number + 1
             messages.append((self._publishers[name], message))
         stamp = self._node.get_clock().now().to_msg()
