@@ -225,7 +225,7 @@ def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
     if swarm.network.link != 'shared':
         where = swarm.network.graph_interface or 'loopback'
         lines.append(
-            f'  sends frames on the {swarm.network.link} link in domain '
+            f'  connects its robots by the {swarm.network.link} link in domain '
             f'{link_domain(swarm.network)}; the ROS graph of its nodes is on {where}'
         )
     if swarm.keys_folder:

@@ -231,7 +231,7 @@ def _presence(new: NewSwarm) -> list[str]:
         'subjects:',
         f'  {_scalar(new.subject)}:',
         _line(f'    detect: {_list(new.detect)}', 'the answer is `present` or `absent`'),
-        _line('    same_place: false', 'one sure sighting is enough; true fuses the evidence'),
+        _line('    same_place: false', '`absent` needs all robots; with true, a majority'),
     ]
 
 
