@@ -229,7 +229,9 @@ class TaskFindings:
 
 
 def _text(problem: str, reasons: dict[str, str]) -> str:
-    """Return a text that names the first task of `reasons`, which are given by task."""
+    """Name the first task of `reasons`, and say whether the others have the same reason."""
     first = min(reasons)
     text = f"task '{first}' {problem}: {reasons[first]}"
-    return f'{text} (and other tasks)' if len(reasons) > 1 else text
+    if len(set(reasons.values())) > 1:
+        return f'{text} (and other tasks)'
+    return f'{text} (like other tasks)' if len(reasons) > 1 else text

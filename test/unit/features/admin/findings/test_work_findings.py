@@ -106,6 +106,17 @@ def test_all_robots_report_a_task(finding, text, seconds, cause):
     check_all_robots_report(finding, text, seconds, cause)
 
 
+def test_finding_says_whether_the_other_tasks_have_the_same_cause():
+    fleet = Fleet()
+    fleet.add('a', capabilities=('lift',))
+    fleet.add('b', capabilities=('lift',))
+    fleet.work(14)
+    only(fleet, 'task-impossible', '(like other tasks)')
+    fleet.add('c', capabilities=('thermal',))
+    fleet.work(14)
+    only(fleet, 'task-impossible', '(and other tasks)')
+
+
 @pytest.mark.slow
 @produces('mission-failed')
 def test_all_robots_report_a_failed_mission():
