@@ -92,11 +92,11 @@ async def _with_explanation(
     """Search for the evidence, which may take seconds, and return the decision as of then."""
     begun_s = time.monotonic()
     why = await _explain(client, arguments, decision)
+    if decision.oldest_age_s >= 0.0:
+        age_s = decision.oldest_age_s + time.monotonic() - begun_s
+        decision = replace(decision, oldest_age_s=age_s)
     if arguments.follow:
         # An expiry or a change follows as the next event.
-        if decision.oldest_age_s >= 0.0:
-            age_s = decision.oldest_age_s + time.monotonic() - begun_s
-            decision = replace(decision, oldest_age_s=age_s)
         return decision, why
     reading = await client.read(decision.subject, linearizable=False, timeout=arguments.timeout)
     present = reading.decision
@@ -104,6 +104,9 @@ async def _with_explanation(
         raise ValueError(f"the answer on '{decision.subject}' ended during the search; ask again")
     if present.revision == decision.revision:
         return present, why
+    # At the level `fused`, an unchanged answer gets revisions while its confidence varies.
+    if (present.status, present.choice) == (decision.status, decision.choice):
+        return decision, why
     print('the answer changed during the search for its evidence; ask again', file=sys.stderr)
     return present, None
 

@@ -68,15 +68,15 @@ def site(tmp_path_factory):
 
 
 @contextmanager
-def cameras(probe, subjects):
-    """All robots see a cat."""
+def cameras(probe, subjects, label='cat', probability=0.9):
+    """All robots see the same label."""
     covered = threading.Event()
 
     def publish():
         while not covered.wait(0.1):
             for robot in ROBOTS:
                 for subject in subjects:
-                    probe.believe(robot, 'cat', subject)
+                    probe.believe(robot, label, subject, probability=probability)
 
     thread = threading.Thread(target=publish)
     thread.start()
@@ -186,6 +186,33 @@ def test_why_prints_the_expiry_of_an_answer_that_ends_during_the_search(site, mo
         code, out, error = swarm('decide', subject, '--why', *AT)
     assert (code, out) == (1, '')
     assert f'{subject}: UNDECIDED: ' in error and 'The evidence that last supported it' in error
+
+
+@pytest.mark.parametrize(('label', 'is_explained'), [('cat', True), ('dog', False)])
+def test_why_explains_a_revised_answer_only_if_it_is_the_same(
+    site, monkeypatch, label, is_explained
+):
+    subject = f'fused/then_{label}'
+    explain = decide._explain
+
+    async def explain_until_revised(client, arguments, decision):
+        why = await explain(client, arguments, decision)
+        seeing.close()
+        seeing.enter_context(cameras(site.probe, [subject], label, 0.999))
+        async with asyncio.timeout(WAIT_S):
+            while not is_revised((await client.read(subject, timeout=WAIT_S)).decision):
+                await asyncio.sleep(0.1)
+        return why
+
+    def is_revised(decision):
+        return decision.choice == label and decision.confidence > 0.99
+
+    monkeypatch.setattr(decide, '_explain', explain_until_revised)
+    with ExitStack() as seeing:
+        seeing.enter_context(cameras(site.probe, [subject]))
+        code, out, error = swarm('decide', subject, '--why', *AT)
+    assert code == 0 and out.startswith(f'{subject}: DECIDED {label} ')
+    assert ('The evidence that' in out, 'ask again' in error) == (is_explained, not is_explained)
 
 
 def test_plain_subscriber_gets_repeats_that_say_how_long_they_are_valid(site):
