@@ -22,7 +22,7 @@ from bench.swarm_processes import Robots, loopback
 SUBJECTS = 300
 PINGS = 2000
 LABELS = [f'label_{n}' for n in range(10)]
-# One such belief meets the default confidence, so no decision waits for its deadline.
+# 98 % for the first label: above the default `confidence`, so no decision waits for its deadline.
 LOG_LIKELIHOOD = [0.0] + [-6.0] * (len(LABELS) - 1)
 PERIOD_S = 0.02
 # Maximum median latency in DDS round trips, by number of robots.

@@ -29,7 +29,7 @@ from swarm_consensus.core.members.leader.round_trips import SURVEY_NS
 from swarm_consensus.core.ros.processes.system_calls import pidfd_open
 
 ROBOTS = 5
-# The load of the start can begin a survey of the voters' round trips, which is no idle work.
+# A slow startup can make the leader measure round-trip times. Wait until that has ended.
 SETTLE_S = 5.0 + SURVEY_NS / SECOND
 SPAN_S = 20.0
 CPU_GOAL_PERCENT = 4.0

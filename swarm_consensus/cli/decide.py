@@ -89,14 +89,14 @@ def _namespaces(arguments: argparse.Namespace) -> dict[str, str]:
 async def _with_explanation(
     client: AsyncioSwarmClient, arguments: argparse.Namespace, decision: Decision
 ) -> tuple[Decision, Explanation | None]:
-    """Search for the evidence, which may take seconds, and return the decision as of then."""
+    """Look up the evidence, and update the decision, which may expire during the lookup."""
     begun_s = time.monotonic()
     why = await _explain(client, arguments, decision)
     if decision.oldest_age_s >= 0.0:
         age_s = decision.oldest_age_s + time.monotonic() - begun_s
         decision = replace(decision, oldest_age_s=age_s)
     if arguments.follow:
-        # An expiry or a change follows as the next event.
+        # The subscription delivers any expiry or change next, so no read is needed.
         return decision, why
     reading = await client.read(decision.subject, linearizable=False, timeout=arguments.timeout)
     present = reading.decision
@@ -104,7 +104,7 @@ async def _with_explanation(
         raise ValueError(f"the answer on '{decision.subject}' ended during the search; ask again")
     if present.revision == decision.revision:
         return present, why
-    # At the level `fused`, an unchanged answer gets revisions while its confidence varies.
+    # At the level `fused`, a change of the confidence alone increments the revision.
     if (present.status, present.choice) == (decision.status, decision.choice):
         return decision, why
     print('the answer changed during the search for its evidence; ask again', file=sys.stderr)

@@ -237,10 +237,10 @@ class UnattendedShift:
         self.swarm.world.at(self.swarm.world.now_ns + SECOND, self._check)
 
     def _is_about_dead_robot(self, text: str) -> bool:
-        # A finding names its first subject, and any with other causes as "(and ...)".
+        # A finding describes one case. It ends with "(and ...)" if others may have another cause.
         named = [word for word in re.findall(r'\w+', text) if word in self.fleet.robots]
-        has_further_subjects = re.search(r'\(and .*\)', text) is not None
-        return bool(named) and named[0] in self.dead and not has_further_subjects
+        may_have_other_causes = re.search(r'\(and .*\)', text) is not None
+        return bool(named) and named[0] in self.dead and not may_have_other_causes
 
 
 def _occurrences(spec: ScheduleSpec, start_s: float, end_s: float) -> int:

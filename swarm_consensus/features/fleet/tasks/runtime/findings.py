@@ -229,7 +229,7 @@ class TaskFindings:
 
 
 def _text(problem: str, reasons: dict[str, str]) -> str:
-    """Name the first task of `reasons`, and say whether the others have the same reason."""
+    """Describe the first task, and whether the others share its reason; `reasons` is by task."""
     first = min(reasons)
     text = f"task '{first}' {problem}: {reasons[first]}"
     if len(set(reasons.values())) > 1:
